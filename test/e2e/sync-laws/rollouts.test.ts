@@ -111,3 +111,22 @@ it('plans the steps of a roll-out as the sync does', async () => {
   });
   expect(await stage.plan(files, { flags: ['--rollout', '200%'] })).toMatchObject({ code: 2 });
 });
+
+it('lists a sync without stages as a promoted check of each namespace that it changes', async () => {
+  await using stage = newStage();
+  await stage.sync({ 'base.yaml': 'x: 1', 'orders.yaml': 'y: 1', 'mail.yaml': 'z: 1' });
+  await stage.serve('orders', LAYERS);
+  const files = { 'base.yaml': 'x: 2', 'orders.yaml': 'y: 2', 'mail.yaml': 'z: 1' };
+  const { stdout } = await stage.sync(files, { flags: ['--json', '-m', 'second', '--instance-timeout', '20s'] });
+  const [{ revision }] = JSON.parse(stdout).written;
+  expect(await stage.config('mail').rollouts()).toMatchObject([{ phase: 'promoted', instanceCount: 0 }]);
+  for (const [namespace, key] of Object.entries({ base: 'x', orders: 'y' })) {
+    const rollout = await stage.config(namespace).getRollout();
+    const check = { phase: 'promoted', stages: [], timeoutMs: 20_000, instanceCount: 1, acceptedCount: 1 };
+    expect(await rollout?.status()).toMatchObject({ ...check, revision, comment: expect.stringContaining('second') });
+    expect(await rollout?.changes()).toMatchObject({ changes: [{ key, before: 1, after: 2 }] });
+    const audit = await stage.auditLog();
+    expect(audit).toMatch(new RegExp(`rollout.start[^}]*"${rollout?.id}: set ${key}"`));
+    expect(audit).toMatch(new RegExp(`rollout.promote[^}]*"${rollout?.id}"`));
+  }
+});

@@ -105,8 +105,14 @@ export class Stage implements AsyncDisposable {
   async syncFile(name: string, yaml: string, options: Partial<Parameters<typeof syncFile>[1]>): Promise<SyncedFile> {
     const token = readFileSync(await this.tokenFile(['read', 'write'], [name]), 'utf8');
     const client = await connect({ endpoints: [this.site.url], token });
+    this.cleanups.push(() => client.close());
     const file = { namespace: this.prefix + name, fileName: `${name}.yaml`, content: Buffer.from(yaml) };
-    return syncFile(client, { ...file, format: 'yaml', ...options }).finally(() => client.close());
+    return syncFile(client, { ...file, format: 'yaml', ...options });
+  }
+
+  async auditLog(): Promise<string> {
+    const { url, token } = this.site;
+    return JSON.stringify((await callNode(url, 'GET', '/v1/audit', undefined, bearer(token))).body);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -28,7 +28,7 @@ import { layerCandidates } from './layer-candidates.js';
 
 export const KEPT_KEYS = 20;
 const KEPT_VALUE_BYTES = 8_192;
-const NO_OPTIONS = { isPlan: false, isStrict: false, ifRunning: false };
+export const NO_OPTIONS = { isPlan: false, isStrict: false, ifRunning: false };
 
 type Start = Omit<CheckStartCommand, 'type'> & Pick<SyncPlanCommand, 'stack'> & Pick<Rollout, 'sync'>;
 
@@ -108,7 +108,7 @@ function refuseSize({ rollouts }: ReplicatedState, { isPlan, prefix }: Start, pa
   return isFull ? refusal(isPlan ? 'PLANS_FULL' : 'ROLLOUTS_FULL') : null;
 }
 
-function* participantsOf(
+export function* participantsOf(
   context: ApplyContext,
   layers: ReadonlyMap<string, Candidate>,
   stack: readonly string[],
@@ -127,7 +127,11 @@ function* participantsOf(
   return Array.from(touched, ([leaseId, ids]) => [leaseId, { ...ASKED, readerIds: [...ids].sort((a, b) => a - b) }]);
 }
 
-function recordOf(context: ApplyContext, start: Start, candidate: Candidate): Rollout {
+export function recordOf(
+  context: ApplyContext,
+  start: Pick<Start, keyof Start & keyof Rollout>,
+  candidate: Candidate,
+): Rollout {
   const { state, actor, proposedAtMs, behaviour } = context;
   const { prefix, plan, lock, author, comment, isPlan, isStrict } = start;
   const nowMs = Math.floor(proposedAtMs);

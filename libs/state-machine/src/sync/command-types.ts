@@ -42,6 +42,8 @@ export type SyncCommitCommand = Omit<SettingsChange, 'writes'> & {
   readonly checkedRevision: number;
   /** Starts a roll-out of the only namespace instead, whose promotion makes the claims. */
   readonly rollout: RolloutPlan | null;
+  /** The instances have accepted the writes within this time. Each changed namespace then lists a promoted check. */
+  readonly checkTimeoutMs?: number;
 };
 
 /** A plan of a change in several namespaces. Its roll-out has the prefix `config/`. */

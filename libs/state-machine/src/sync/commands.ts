@@ -40,6 +40,8 @@ export const SYNC_COMMANDS: CommandTable<'syncCommit' | 'syncPlan'> = {
       encodeNames(sink, command.layers);
       sink.varint(command.checkedRevision);
       if (encodePresence(sink, command.rollout)) encodePlan(sink, command.rollout);
+      const { checkTimeoutMs = null } = command;
+      if (encodePresence(sink, checkTimeoutMs)) sink.varint(checkTimeoutMs);
     },
     decode: (source) => {
       const change = decodeChange(source);
@@ -53,6 +55,7 @@ export const SYNC_COMMANDS: CommandTable<'syncCommit' | 'syncPlan'> = {
         layers: decodeNames(source),
         checkedRevision: source.varint(),
         rollout: decodeFlag(source) ? decodePlan(source) : null,
+        ...(decodeFlag(source) && { checkTimeoutMs: source.varint() }),
       };
     },
     execute: (context, command) => new Unfinished(executeSyncCommit(context, command)),

@@ -9,6 +9,7 @@ import { key as toKey, revision as toRevision } from '../ids.js';
 import { MAX_KEY_BYTES } from '../limits.js';
 import type { Outcome, Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
+import { recordPassedCheck } from '../rollouts/passed-check.js';
 import { ChangedNames } from '../rollouts/reader-view.js';
 import type { RolloutPlan } from '../rollouts/rollout.js';
 import { executeStart } from '../rollouts/start.js';
@@ -34,9 +35,17 @@ export function* executeSyncCommit(context: ApplyContext, command: SyncCommitCom
     yield* applyMarks(context, part, claimant, command.formerSource);
     yield* claimWrites(context, part.prefix, claimant, part.writes);
     state.hash.mixText(part.comment);
+    yield* recordCheck(context, command, part);
   }
   const comments = new Map(parts.map(({ prefix, comment }) => [prefix, comment]));
   return yield* writeSettings(context, { ...command, comments });
+}
+
+function* recordCheck(context: ApplyContext, command: SyncCommitCommand, { prefix, comment, writes }: Part): Steps {
+  const { author, checkTimeoutMs: timeoutMs } = command;
+  if (timeoutMs === undefined || writes.length === 0) return;
+  const candidate = new Map(writes.map(({ name, value }) => [name, value]));
+  yield* recordPassedCheck(context, { prefix, author, comment, timeoutMs }, candidate);
 }
 
 /** Null if the command reaches beyond the namespaces for which it was authorized. */

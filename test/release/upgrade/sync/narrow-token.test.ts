@@ -21,7 +21,6 @@ it.each([
   expect(await stage.sync({ 'orders.yaml': 'max: 2' }, call)).toMatchObject({ code: 0 });
   const files = { 'orders.yaml': `max: 2\n${text}` };
   for (const answer of [await stage.plan(files, call), await stage.sync(files, call)]) {
-    console.log(answer.text);
     expect(answer).toMatchObject({ code: 10, text: expect.stringContaining(`--overwrite orders/${key}`) });
     expect(answer.text).toContain('would hide a hand edit or a secret of base');
     expect(answer.text).not.toMatch(/stopped|hunter2/);

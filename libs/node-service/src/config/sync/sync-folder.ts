@@ -1,5 +1,11 @@
 import { createHash } from 'node:crypto';
-import { warned, type RequestOf, type ResultOf, type WireDifference } from '@latchkey/contracts';
+import {
+  DEFAULT_ROLLOUT_TIMEOUT_MS,
+  warned,
+  type RequestOf,
+  type ResultOf,
+  type WireDifference,
+} from '@latchkey/contracts';
 import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
 import { prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
 import type { RunCall } from '../../requests/handler.js';
@@ -108,7 +114,8 @@ export async function syncFolder(
     const others = layers.filter((each) => !due.some(({ compared }) => compared.request.namespace === each));
     const command = await schedulerOf(parts.clock).run(commitOf(due, others));
     const checkedRevision = Math.min(...files.map(({ compared }) => compared.revision));
-    const outcome = await commit(parts, { ...command, checkedRevision }, call.origin);
+    const checkTimeoutMs = request.timeoutMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS;
+    const outcome = await commit(parts, { ...command, checkedRevision, checkTimeoutMs }, call.origin);
     return outcome && { revision: outcome.revision, objections: [] };
   });
 }
