@@ -48,7 +48,7 @@ export type ConfigWarning = {
  * - `OTHER_SOURCE`: another source's key overrides a file's value, or is not taken over.
  * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
- * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that Latchkey 0.5 stored.
+ * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that is stored.
  */
 export type ConfigNote = { readonly code: string; readonly keys: readonly string[]; readonly message: string };
 

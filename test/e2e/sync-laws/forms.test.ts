@@ -51,6 +51,46 @@ describe('an adopted form', () => {
   });
 });
 
+describe('as in release 0.5.0', () => {
+  const listOf = (fields: string) => ({ 'orders.yaml': `list: [{${fields}}]` });
+  const DRIFT = { flags: ['--exit-code'] };
+
+  it('a hand edit stays when the file only sorts its fields', async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync(listOf('b: 1, a: 1')));
+    await stage.config('orders').set('list', []);
+    expect(await exitsWith(0, stage.sync(listOf('a: 1, b: 1')))).toContain('list stays');
+  });
+
+  it.each([true, false])(
+    'another order by hand is neither drift nor reverted (synced before: %s)',
+    async (isSynced) => {
+      await using stage = newStage();
+      const [config, files] = [stage.config('orders'), listOf('a: 1, b: 1')];
+      if (isSynced) await exitsWith(0, stage.sync(files));
+      const { revision } = await config.set('list', [{ b: 1, a: 1 }]);
+      if (isSynced) await exitsWith(0, stage.plan(listOf('a: 2, b: 1')));
+      for (let round = 0; round < 2; round += 1) {
+        expect(await exitsWith(0, stage.plan(files, DRIFT))).toContain('keeps the order');
+        await exitsWith(0, stage.sync(files));
+      }
+      expect(await config.get('list')).toMatchObject({ revision });
+      await exitsWith(0, stage.sync(listOf('a: 2, b: 1')));
+      expect(JSON.stringify((await config.get('list'))?.value)).toBe('[{"a":2,"b":1}]');
+    },
+  );
+
+  it('an .env file keeps the names and types of the file that it replaces', async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync({ 'orders.json': '{"DEBUG": false, "db": {"port": 1}, "host": "a"}' }));
+    const orders = await stage.serve('orders', LAYERS);
+    const text = await exitsWith(0, stage.sync({ 'orders.env': 'DEBUG=false\nDB_PORT=1\nhost=a' }));
+    expect(text).toMatch(/no changes.*keeps the name, type/s);
+    await exitsWith(0, stage.sync({ 'orders.env': 'DEBUG=false\nDB_PORT=2\nHOST=a' }));
+    expect(orders.value).toEqual({ DEBUG: false, db: { port: 2 }, HOST: 'a' });
+  });
+});
+
 describe('a plan', () => {
   it('names the keys and files that --take-over leaves behind', async () => {
     await using stage = newStage();

@@ -7,7 +7,7 @@ import { decodeChoice, decodeFlag, decodeList, encodePresence, NAME_LENGTH, TEXT
  * - `file`: the file alone.
  * - `text`, `number`, `boolean`, `json`, `map`: a stored setting of that kind, which a sync adopted. Later files are read in the same
  *   way, whatever values come in between. `map` is one that a file would split, and `json` any other map, a list or null.
- * - `unordered`: the base, which Latchkey 0.5 stored. The order of its fields need not be the file's, because 0.5 ignored that.
+ * - `unordered`: the base, which Latchkey 0.5 or a person stored. The order of its fields need not be the file's.
  * - `doubtful`: its history was cut under 0.5, so no sync may ever have written it.
  */
 const FORMS = ['file', 'text', 'unordered', 'doubtful', 'number', 'boolean', 'json', 'map'] as const;

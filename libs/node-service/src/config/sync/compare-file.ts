@@ -48,8 +48,10 @@ export async function compareFile(parts: ConfigParts, request: FileRequest, call
     const bases = await scheduler.run(basesOf(parts.reader, namespace));
     return { revision, bases, stored: await snapshotAt(parts, { namespace }, revision) };
   };
+  const isText = format === 'env' || format === 'properties';
+  const textFile = isText ? bytesOfText(request.fileName) : null;
   const first = await read();
-  const { settings, ...shape } = await scheduler.run(shapeOf(first.stored, first.bases, viewer));
+  const { settings, ...shape } = await scheduler.run(shapeOf(first.stored, first.bases, viewer, textFile));
   // With `prune`, the target holds the file's keys and no others. `strict` sets harmless spellings apart.
   const parse = (edits?: KeptEdits): Promise<Import> =>
     parseFile(parts, { ...request, prune: true, strict: true }, { stored: settings, ...shape, call, schema, edits });
@@ -60,7 +62,7 @@ export async function compareFile(parts: ConfigParts, request: FileRequest, call
     ...{ request, file, parsed, kept, secrets, parse },
     plainAt: (key: string): Value => (keys.includes(key) ? valueAt(values, keys.indexOf(key)) : null),
     overwrite: request.overwrite === true || new Set(request.overwrite),
-    isText: format === 'env' || format === 'properties',
+    isText,
     fingerprints: new Fingerprints(parts.sealer, namespace),
   } as const;
   const compare = async (state: typeof first): Promise<Compared> => {

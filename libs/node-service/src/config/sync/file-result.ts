@@ -22,6 +22,7 @@ import { authorOf } from '../planner/replaced-values.js';
 import { warningAbout } from '../planner/warning-text.js';
 import { hasRecords } from './bases.js';
 import { viewerOf, type Compared } from './compare-file.js';
+import { isKind } from './forms.js';
 import { isSecret } from './json-values.js';
 import { otherSourceNotes } from './other-sources.js';
 import { adoptionsOf } from './stepwise/adopt-by-comment.js';
@@ -128,15 +129,15 @@ function baseNotes(compared: Compared): readonly ConfigNote[] {
     ),
     ...warningAbout(
       'FORM_KEPT',
-      [...parsed.shapedKeys].filter((key) => own.get(key)?.claim.stamp.form === 'unordered'),
+      [...parsed.shapedKeys].filter((key) => own.has(key) && !isKind(own.get(key)?.claim.stamp.form)),
       (named) =>
-        `${request.fileName}: ${named}: keeps the name, type or whole map that Latchkey 0.5 stored; for the file's own, sync once without the key`,
+        `${request.fileName}: ${named}: keeps the name, type or whole map that is stored; for the file's own, sync once without the key`,
     ),
     ...warningAbout(
       'FORM_KEPT',
       equal.filter((key) => formOf(compared, key, stored.get(key) ?? null) === 'unordered'),
       (named) =>
-        `${request.fileName}: ${named}: keeps the order of fields that Latchkey 0.5 stored; for the file's order, name the key in --overwrite`,
+        `${request.fileName}: ${named}: keeps the order of fields that is stored; for the file's order, name the key in --overwrite`,
     ),
   ];
 }

@@ -75,8 +75,9 @@ export type Shape = {
 /**
  * The settings that a file is read against. They decide what its format leaves open, such as the type of `PORT=80` or whether a map
  * is one value. What an earlier file has decided has no say, and neither has an edit of it.
+ * @param textFile the file's name, if its format has no types. It adopts the forms of a file that it replaces.
  */
-export function* shapeOf(stored: Snapshot, { byKey }: Bases, viewer: Viewer): Steps<Shape> {
+export function* shapeOf(stored: Snapshot, { byKey }: Bases, viewer: Viewer, textFile: string | null): Steps<Shape> {
   const [settings, syncedKeys, samples] = [new Map(stored), new Array<string>(), new Array<[string, unknown]>()];
   for (const [key, bases] of byKey) {
     const [base, held] = [ownIn(bases, viewer), stored.get(key)];
@@ -84,7 +85,8 @@ export function* shapeOf(stored: Snapshot, { byKey }: Bases, viewer: Viewer): St
       const value = base?.value ?? held ?? UNTYPED;
       settings.set(key, value);
       const form = (base ?? bases[0])?.claim.stamp.form;
-      if (form === 'file') syncedKeys.push(key);
+      const isConverted = textFile !== null && base !== undefined && base.claim.fileName !== textFile;
+      if (form === 'file' && !isConverted) syncedKeys.push(key);
       else samples.push([key, SAMPLES[isKind(form) ? form : kindOf(value)]]);
     }
     for (const above of keysAbove(key)) if (!byKey.has(above) && !isSecret(stored.get(above))) settings.delete(above);

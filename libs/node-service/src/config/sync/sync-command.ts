@@ -41,7 +41,7 @@ export function adoptedKind({ own, foreign, isText, request }: Compared, key: st
   const form = claim?.stamp.form;
   if (isKind(form)) return form;
   if (form !== 'unordered' || base === null || isSame(base, value)) return null;
-  // Latchkey 0.5 recorded no form, but it must have adopted one that the format cannot express.
+  // Such a claim has no kind, but one that the format cannot express must have been adopted.
   const kind = kindOf(base);
   return (isText === true ? kind !== 'text' : kind === 'map' && request.format !== 'flagd') ? kind : null;
 }
@@ -55,6 +55,7 @@ const stampOf = (compared: Compared, key: string, value: Value, isExclusive: boo
 /** The changes of claims that come with no change of a value. */
 export function* marksOf(compared: Compared): Steps<readonly ClaimMark[]> {
   const { own, stored, file, bases, edits, fingerprints, request } = compared;
+  const fileName = bytesOfText(request.fileName);
   const marks: ClaimMark[] = [];
   const mark = (key: string, action: ClaimMark['action'], stamp: Stamp = NO_STAMP, base: Value = null): void =>
     void marks.push({ name: bytesOfText(key), action, stamp, base });
@@ -67,6 +68,7 @@ export function* marksOf(compared: Compared): Steps<readonly ClaimMark[]> {
     const isRecorded =
       base?.isEdited === false &&
       !base.claim.isPinned &&
+      base.claim.fileName === fileName &&
       base.claim.stamp.form === formOf(compared, key, value) &&
       fingerprints.isCurrent(base.claim.stamp.fingerprint);
     if (!isRecorded) mark(key, 'adopt', stampOf(compared, key, value));

@@ -90,7 +90,9 @@ function compareKey(sides: Sides, key: string, comparison: Comparison): void {
     return;
   }
   const rival = others?.find(({ value }) => !isSame(value, file));
-  const isUnedited = isBaseKnown && !isSecret(held) && !isPinned && isSame(stored, base);
+  // An order alone makes no conflict, but only a changed file replaces it.
+  const hasBase = isSame(stored, base) || (isSameButForOrder(stored, base) && !isSame(file, base));
+  const isUnedited = isBaseKnown && !isSecret(held) && !isPinned && hasBase;
   // A key that is new to this source is unedited only if it is new to all.
   if (isUnedited && others === undefined) return void comparison.changes.set(key, file);
   const state = stateOf(sides, key, three, rival);
@@ -112,7 +114,9 @@ function stateOf(sides: Sides, key: string, { file, stored, base }: Three, rival
   const mustBeNamed = isSecret(stored) || (isExtra && !overlapsFile(sides, key));
   if (isOverwritten(sides.overwrite, key, mustBeNamed ? 'key' : rival ? 'folder' : 'nothing')) return 'overwritten';
   if (isExtra) return 'extra';
-  return base !== null && isSame(isSecret(stored) ? sides.plainAt(key) : file, base) ? 'kept' : 'conflict';
+  // A formatter may sort the fields of a value while its edit stands. But the order of a shared value is the other source's too.
+  const isUnchanged = rival !== undefined && isSame(stored, base) ? isSame : isSameButForOrder;
+  return base !== null && isUnchanged(isSecret(stored) ? sides.plainAt(key) : file, base) ? 'kept' : 'conflict';
 }
 
 /** A key that is stored below an object overrides that field, so the field is what the file says of it, or said. */
@@ -127,7 +131,15 @@ function valuesOf(sides: Sides, key: string, held: Value): Three {
   if (sides.isText === true && isEdited && stored !== null && textOf(given) === textOf(stored))
     return { file: stored, stored, base };
   const keepsOrder = claim?.stamp.form === 'unordered' && !isOverwritten(overwrite, key, 'key');
-  return { file: keepsOrder && isSameButForOrder(given, base) ? base : given, stored, base };
+  const file = keepsOrder && isSameButForOrder(given, base) ? base : given;
+  // A person has stored the file's value in another order, and the file has not asked for a new one since.
+  const adoptsOrder =
+    isEdited &&
+    files.has(key) &&
+    isSameButForOrder(file, held) &&
+    (base === null || isSame(file, base)) &&
+    !isOverwritten(overwrite, key, 'nothing');
+  return { file: adoptsOrder ? held : file, stored, base };
 }
 
 /** What readers get for a key that is not stored, from an object that a person has set above it. */
