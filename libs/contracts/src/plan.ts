@@ -47,6 +47,7 @@ export type ConfigWarning = {
  * - `OTHER_AUTHOR`: a sync without a source deletes what another author synced.
  * - `OTHER_SOURCE`: another source's key overrides a file's value, or is not taken over.
  * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
+ * - `HIDES_EDIT`: a file of the 0.5 CLI would hide a hand edit or a secret of another layer.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
  * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that is stored.
  */
