@@ -7,8 +7,8 @@ import type { StateReader } from '@latchkey/state-machine';
  */
 export const MAX_TAKEOVER_VERSIONS = 200_000;
 export const MAX_TAKEOVER_BYTES = 160 * 1024 * 1024;
-/** Even on an empty store, a takeover takes some 70 round trips to the database. */
-const MAX_ROUND_TRIP_MS = 35;
+/** Even on an empty store, a takeover takes some 120 round trips to the database. */
+const MAX_ROUND_TRIP_MS = 20;
 
 export function takeoverSizeOf(
   { versionCount, byteCount }: StateReader['retained'],

@@ -3,6 +3,8 @@ import { storeFailure } from '../connection/postgres-failure.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 
 const INTERVAL_MS = 5_000;
+/** A takeover opens several connections, so one that takes this long is as bad as a refusal. */
+const SLOW_MS = 2_500;
 
 /** A takeover needs new connections. A standby's open one hides a changed password or a full server, so it tries another. */
 export class LoginProbe {
@@ -10,13 +12,15 @@ export class LoginProbe {
   problem: string | null = null;
   private dueAtMs = performance.now() + INTERVAL_MS;
 
-  constructor(private readonly connection: StoreConnection) {}
+  constructor(private readonly connection: Pick<StoreConnection, 'logInAgain'>) {}
 
   /** Never rejects. */
   async runIfDue(): Promise<void> {
     if (performance.now() < this.dueAtMs) return;
     this.dueAtMs = Infinity;
+    const timer = setTimeout(() => (this.problem = 'the database does not answer'), SLOW_MS).unref();
     this.problem = await this.connection.logInAgain().then(() => null, describe);
+    clearTimeout(timer);
     this.dueAtMs = performance.now() + INTERVAL_MS;
   }
 }

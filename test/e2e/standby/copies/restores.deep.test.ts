@@ -77,7 +77,8 @@ describe('a restored dump', { tags: ['postgres'] }, () => {
 
   it('loses the mark that a process without the setting has left', async () => {
     const { database, process, path, kept, last } = await dumpedEarly(PLAIN);
-    await restore(database, path, '--clean');
+    // Such a process creates the tables again if it finds none.
+    await restore(database, path, '--clean', '--single-transaction');
     await process.stop();
     const marks = () => queryOnce(database.url, 'SELECT lost FROM latchkey.identity');
     expect(await marks()).toEqual([{ lost: 'corrupt' }]);
