@@ -8,6 +8,14 @@ const [PLATFORM, SHOP] = [{ source: 'platform' }, { source: 'shop' }];
 const FLAG = '{"state": "ENABLED", "variants": {"yes": true}, "defaultVariant": "yes"}';
 
 describe('a value that was deleted by hand', () => {
+  it('does not come back as a variable', async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync({ 'orders.yaml': 'K: a\ndb: {host: h}' }));
+    await stage.config('orders').delete('db/host');
+    for (const text of ['K=a', 'K=b']) await exitsWith(0, stage.sync({ 'orders.env': `${text}\nDB_HOST=h` }));
+    expect(await stage.config('orders').getAll('')).toMatchObject([{ key: 'K' }]);
+  });
+
   it.each([
     [{ 'orders.yaml': 'a: {b: 1, c/d: 1}' }, { 'orders.yaml': 'a: {b: 1}' }],
     [{ 'orders.yaml': 'a: x' }, { 'orders.yaml': 'a: {url: x}' }],
@@ -91,7 +99,34 @@ describe('as in release 0.5.0', () => {
   });
 });
 
+describe('a shared key', () => {
+  it('can be dropped beside a hand edit of its field, which stays with the other source', async () => {
+    await using stage = newStage();
+    for (const call of [PLATFORM, SHOP])
+      await exitsWith(0, stage.sync({ 'base.yaml': 'x: 1\nf: {on: true, a/b: 1}' }, call));
+    await stage.config('base').set('f/on', false);
+    await exitsWith(0, stage.sync({ 'base.yaml': 'x: 1' }, SHOP));
+    expect((await stage.serve('orders', LAYERS)).value).toEqual({ x: 1, f: { on: false, 'a/b': 1 } });
+  });
+
+  it('names the other source when the file changes an edit that it has adopted', async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync({ 'base.yaml': 'a: 1' }, PLATFORM));
+    await stage.config('base').set('a', 0);
+    await exitsWith(0, stage.sync({ 'base.yaml': 'a: 0' }, SHOP));
+    expect(await exitsWith(10, stage.sync({ 'base.yaml': 'a: 1' }, SHOP))).toContain('belongs to the source platform');
+  });
+});
+
 describe('a plan', () => {
+  it('names the item of a list in whose place another is added', async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync({ 'base.yaml': 'allow: [a, b]' }, PLATFORM));
+    await stage.serve('orders', LAYERS);
+    const text = await exitsWith(0, stage.plan({ 'orders.yaml': 'allow: [c]' }, SHOP));
+    for (const part of ['removed "a"', 'removed "b"', 'added "c"']) expect(text).toContain(part);
+  });
+
   it('names the keys and files that --take-over leaves behind', async () => {
     await using stage = newStage();
     await exitsWith(0, stage.sync({ 'orders.yaml': 'a: 1\nb: 1', 'mail.yaml': 'c: 1' }, PLATFORM));

@@ -62,6 +62,7 @@ describe('a hand edit during a roll-out', () => {
   it.each([
     ['a deleted key of a later layer', 'm: {k: 1}', 'orders', { key: 'm/k', delete: true }],
     ['a deleted field of a later layer', 'm: {k: 1, a/b: 1}', 'orders', { key: 'm/k', delete: true }],
+    ['null in a later layer', 'proxy: {port: 1}', 'orders', { key: 'proxy', value: null }],
     ['a value above its key', 'cache: {ttl: 1}', 'base', { key: 'cache', value: false }],
   ] as const)('aborts one that would undo %s', async (_, added, namespace, write) => {
     await using stage = newStage();

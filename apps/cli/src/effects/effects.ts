@@ -86,7 +86,15 @@ function ofStack(fleet: Fleet, stack: Stack, changes: Changes): readonly Effect[
       const { path } = part;
       const namespace = after === undefined ? null : (now.namespaceAt(path) ?? now.namespaceAt(key) ?? null);
       const previousNamespace = old.namespaceAt(path) ?? old.namespaceAt(key) ?? null;
-      parts.set(path, { path, before: part.before, after: part.after, namespace, previousNamespace, namespaces });
+      // A list can lose one item and gain another at the same index.
+      parts.set(`${part.after === undefined ? '-' : '+'}${path}`, {
+        path,
+        before: part.before,
+        after: part.after,
+        namespace,
+        previousNamespace,
+        namespaces,
+      });
     }
   }
   return servicesOf(stack).flatMap((service) => {

@@ -77,6 +77,7 @@ function compareKey(sides: Sides, key: string, comparison: Comparison): void {
     if (own !== undefined && !sides.file.has(key)) comparison.released.push(key);
     return;
   }
+  if (own === undefined && file === null && staysWithAnother(sides, key)) return;
   const isBaseKnown =
     base !== null || !(sides.bases.doubtful.has(key) || (stored === null && sides.bases.head.isPurged));
   const isPinned = own?.claim.isPinned === true;
@@ -100,7 +101,7 @@ function compareKey(sides: Sides, key: string, comparison: Comparison): void {
   if (state === 'conflict' && others === undefined && isSameButForOrder(file, stored))
     return void comparison.changes.set(key, file);
   // Without a claim of its own, this source has no base by which to keep an edit of another's key.
-  const holder = rival ?? (own === undefined ? others?.[0] : undefined);
+  const holder = rival ?? (own === undefined || isUnedited ? others?.[0] : undefined);
   const owner = holder !== undefined &&
     state !== 'kept' &&
     !isSecret(held) && { source: textOfBytes(holder.claim.source) };
@@ -147,6 +148,11 @@ function fieldSetByHand({ stored, file, bases }: Sides, key: string): Value {
   const above = keysAbove(key).findLast((each) => stored.has(each));
   if (above === undefined || file.has(above) || bases.byKey.has(above)) return null;
   return fieldAbove(key, (each) => stored.get(each));
+}
+
+/** Whether the key is a field of a shared value that this file drops. Its edit then concerns only the other source. */
+function staysWithAnother({ file, own, foreign }: Sides, key: string): boolean {
+  return keysAbove(key).some((each) => own.has(each) && foreign.has(each) && !file.has(each));
 }
 
 /** Without its flag, such a field would be an invalid flag. */

@@ -9,9 +9,10 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import { hasRecords, syncOf } from '../bases.js';
+import { parsed, type Value } from '../json-values.js';
 
 type Candidate = RunningRollout['candidate'];
-type Edit = { readonly layer: string; readonly name: string; readonly isDeletion: boolean };
+type Edit = { readonly layer: string; readonly name: string; readonly value: Value };
 
 const FOLDERS = new WeakMap<Candidate, ReadonlySet<string>>();
 
@@ -38,12 +39,12 @@ export class HidingRollouts {
       for (const event of events) {
         const key = event.type === 'put' ? event.record.key : event.key;
         if (!key.startsWith(CONFIG_PREFIX)) continue;
-        for (const each of running) this.#check(each, key, revision, event.type !== 'put');
+        for (const each of running) this.#check(each, key, revision, event.type === 'put' ? event.record.value : null);
       }
     }
   }
 
-  #check(running: RunningRollout, key: Key, revision: number, isDeletion: boolean): void {
+  #check(running: RunningRollout, key: Key, revision: number, value: Value): void {
     const { rollout, candidate } = running;
     const layer = key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
     const name = key.slice(layer.length);
@@ -51,23 +52,26 @@ export class HidingRollouts {
     const isSynced = hasRecords(this.reader)
       ? this.reader.syncRecords.get(layer)?.head.revision === revision
       : isSyncComment(this.reader.configHistory.versions(key).at(-1)?.comment ?? '');
-    if (isSynced || !this.#endangers(running, { layer, name, isDeletion })) return;
+    if (isSynced || !this.#endangers(running, { layer, name, value })) return;
     const edited = key.slice(CONFIG_PREFIX.length);
     this.#reasons.set(rollout.id, `${edited} was changed by hand, and this roll-out would hide that`);
   }
 
   /** Goes by the keys alone, to be quick. The next sync compares the values, and starts the roll-out again if it is harmless. */
-  #endangers({ rollout: { prefix }, candidate }: RunningRollout, { layer, name, isDeletion }: Edit): boolean {
+  #endangers({ rollout: { prefix }, candidate }: RunningRollout, { layer, name, value }: Edit): boolean {
+    const isDeletion = value === null;
     // Within a layer, the deeper key wins. A write of the same key aborts any roll-out.
     if (layer === prefix) return hasRecords(this.reader) && !isDeletion && foldersOf(candidate).has(name);
     // Deleting a key that is in no file only ends an edit.
     const leavesGap = isDeletion && this.reader.syncRecords.get(layer)?.claims.has(name) === true;
+    // Unlike any other value, null lets the keys below it through.
+    const fillsNull = value !== null && foldersOf(candidate).has(name) && parsed(value) === null;
     const isSet = overrides(candidate, name);
     for (const readers of this.reader.readers.byView(prefix)) {
       const [{ prefixes = [] } = {}] = readers.values();
       const [edited, rolling] = [prefixes.indexOf(layer), prefixes.indexOf(prefix)];
       // An earlier layer fills a gap with its own value, or by uncovering that of a layer before it.
-      if (edited > rolling ? leavesGap && (isSet || rolling > 0) : edited >= 0 && isSet) return true;
+      if (edited > rolling ? fillsNull || (leavesGap && (isSet || rolling > 0)) : edited >= 0 && isSet) return true;
     }
     return false;
   }
