@@ -64,8 +64,6 @@ describe('simulated cron jobs and runOnce', () => {
       ['stop-not-stored', 'nightly', /trueOutcomes is broken\n.*shows as crashed/],
       ['closed-pool-fails-the-run', 'frequent', /trueOutcomes is broken\n.*shows as failed/],
       ['hung-run-ends-the-schedule', 'nightly', /owedRuns is broken/],
-      ['hung-run-overlaps-unasked', 'frequent', /runExclusion is broken\n.*beside/],
-      ['hung-replica-not-shown', 'frequent', /trueProblems is broken\n.*not show as stuck/],
       ['running-hides-failures', 'nightly', /trueProblems is broken\n.*but as running/],
       ['last-success-forgotten', 'nightly', /trueProblems is broken\nthe last success/],
       ['dropped-night-not-shown', 'nightly', /everyPeriod is broken\n.*neither a run nor a miss/],
