@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { start } from '../../support/cli.js';
-import { useTeams } from './team.js';
+import { Limits, useTeams } from './team.js';
 
 const teamOf = useTeams();
 const Required = z.object({ min: z.int(), max: z.int() });
@@ -191,4 +191,17 @@ it.each([
   await (await team.serve()).client.config(team.app).live('');
   team.commit({ 'app.flagd.json': flags(name) });
   expect((await team.sync()).code).toBe(code);
+});
+
+it('asks no instance for a token that can only read', async () => {
+  const team = await teamOf('readonly');
+  team.commit({ 'base.yaml': 'limits: {max: 77}', 'app.yaml': 'limits: {min: 2}' });
+  expect((await team.asReader('plan')).code).toBe(0);
+  expect(await team.asReader('sync')).toMatchObject({ code: 9, text: expect.stringContaining('lacks the write') });
+  const validated: number[] = [];
+  await team.serve({ validate: Limits.refine(({ max }) => validated.push(max)) });
+  expect(await team.asReader('plan')).toMatchObject({ code: 9, text: expect.stringContaining('lacks the plan') });
+  expect(validated).not.toContain(77);
+  await team.plan();
+  expect(validated).toContain(77);
 });

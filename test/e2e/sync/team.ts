@@ -51,6 +51,7 @@ export function useTeams() {
       },
       sync: (...flags: string[]) => cli(tokens.deploy, ['sync', folder, ...flags]),
       plan: (...flags: string[]) => cli(tokens.review, ['plan', folder, ...flags]),
+      asReader: (command: 'plan' | 'sync') => cli(serviceToken, [command, folder]),
       deploy: (...words: string[]) => cli(tokens.deploy, words),
       byHand: (...words: string[]) => cli(personToken, words),
       stored: async (namespace = app) =>

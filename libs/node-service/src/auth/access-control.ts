@@ -101,7 +101,7 @@ export class AccessControl {
 
   guard(principal: Principal, needs: readonly Need[]): Guard {
     return {
-      denial: () => this.denial(principal, needs),
+      denial: (found) => this.denial(principal, found === undefined ? needs : [...needs, ...found]),
       may: (need) => !this.isEnabled || this.denial(principal, [need]) === null,
     };
   }

@@ -11,8 +11,8 @@ export type Principal = { readonly credential: string };
 
 /** The caller's present rights, for a request that takes a while. */
 export type Guard = {
-  /** Null while the request is still allowed. */
-  readonly denial: () => ErrorBody | null;
+  /** Null while the request is still allowed. `found` are needs that only its work has shown. */
+  readonly denial: (found?: readonly Need[]) => ErrorBody | null;
   readonly may: (need: Need) => boolean;
 };
 

@@ -7,6 +7,7 @@ import {
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   layerCandidates,
+  needsOfCommand,
   type Candidate,
   type ConfigChangeCommand,
   type LeaseId,
@@ -43,7 +44,7 @@ export async function askJointly(
   const groups = (await scheduler.run(hasMixedSession(reader, layers, stacks)))
     ? stacks.map(({ readers }) => readers[0]?.prefixes ?? [])
     : stacks.slice(0, 1).map(() => []);
-  const ask = (stack: readonly string[]): Promise<RunningRollout> => {
+  const ask = async (stack: readonly string[]): Promise<RunningRollout> => {
     const writes = change.writes.filter(
       ({ name }) => stack.length === 0 || stack.some((each) => (change.prefix + name).startsWith(each)),
     );
@@ -54,6 +55,8 @@ export async function askJointly(
       stack,
       plan: { stages: [], bakeMs: 0, timeoutMs, labels: [] },
     } as const;
+    // The log would refuse it too, but could not name the permission.
+    throwIfDenied(guard.denial(needsOfCommand(command)));
     const start = async (): Promise<number> =>
       (await startRollout(parts, command, withoutRetry(origin)))?.rolloutId ?? 0;
     return parts.plans.run(start, timeoutMs + PLAN_MARGIN_MS);

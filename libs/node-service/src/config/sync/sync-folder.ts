@@ -7,7 +7,8 @@ import {
   type WireDifference,
 } from '@latchkey/contracts';
 import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
-import { prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { needsOfCommand, prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { throwIfDenied } from '../../auth/denials.js';
 import type { RunCall } from '../../requests/handler.js';
 import { askJointly } from '../../rollouts/joint-plan.js';
 import { maskedChanges } from '../../secrets/masked-changes.js';
@@ -113,6 +114,7 @@ export async function syncFolder(
     }
     const others = layers.filter((each) => !due.some(({ compared }) => compared.request.namespace === each));
     const command = await schedulerOf(parts.clock).run(commitOf(due, others));
+    throwIfDenied(call.guard.denial(needsOfCommand(command)));
     const checkedRevision = Math.min(...files.map(({ compared }) => compared.revision));
     const checkTimeoutMs = request.timeoutMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS;
     const outcome = await commit(parts, { ...command, checkedRevision, checkTimeoutMs }, call.origin);
