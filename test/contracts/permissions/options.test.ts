@@ -98,7 +98,11 @@ it.each(['http', 'socket.io', 'binary'])('no optional header or field changes a 
       for (const place of samplesOf(scene, call)[option.name]?.keys() ?? []) {
         const sample = samplesOf(scene, call)[option.name]?.[place] ?? expect.fail('the samples differ between scenes');
         const varied = withOption(rowsOf(scene)[index]?.call ?? call, option, sample);
-        const trial = await attempt(varied, sample.needs?.(requires) ?? requires);
+        const { isRefusedAsInvalid } = sample;
+        const trial = await attempt(
+          { ...varied, ...(isRefusedAsInvalid && { isRefusedAsInvalid }) },
+          sample.needs?.(requires) ?? requires,
+        );
         disagreements.push(...trial.disagreements);
         if (trial.use === 'accepted') isAccepted.set(label, true);
       }

@@ -6,7 +6,12 @@ import type { Requirement } from './model.js';
 
 type Needs = (requires: readonly Requirement[]) => readonly Requirement[];
 /** `beside`: fields that the value needs or replaces. `needs`: how docs/reference/permissions.md says that it changes the requirements. */
-export type Sample = { readonly value: unknown; readonly beside?: object; readonly needs?: Needs };
+export type Sample = {
+  readonly value: unknown;
+  readonly beside?: object;
+  readonly needs?: Needs;
+  readonly isRefusedAsInvalid?: true;
+};
 
 const COMPACTED = 1;
 const FUTURE = 1e9;
@@ -31,13 +36,21 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
   const leases = [{ value: lease }, { value: foreignLease, needs: also('admin') }];
   const tags = reading('*', `"${fencingToken}"`, '"1", "2"');
   const guarded: Needs = (requires) => (requires.includes('write config') ? [...requires, 'read lock'] : requires);
+  const isOfFolder = id.startsWith('configFolder');
   const samples: Readonly<Record<string, readonly Sample[]>> = {
     accept: plain('text/event-stream'),
     after: plain(lease),
     'action author caller comment identity reason search': plain('someone'),
     'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision': revisions,
-    check: [{ value: true, beside: { dryRun: true }, needs: planning }],
-    timeoutMs: [{ value: 2_000, beside: id.endsWith('plan') ? {} : { dryRun: true, check: true }, needs: planning }],
+    // A folder needs `plan` only to ask a running instance, which e2e/sync/services.test.ts checks.
+    check: isOfFolder ? plain(true) : [{ value: true, beside: { dryRun: true }, needs: planning }],
+    timeoutMs: isOfFolder
+      ? plain(2_000)
+      : [{ value: 2_000, beside: id.endsWith('plan') ? {} : { dryRun: true, check: true }, needs: planning }],
+    // The scene's node has no standbys.
+    process: [{ value: 'other', isRefusedAsInvalid: true }],
+    source: plain('shop'),
+    takeOver: [{ value: 'shop', beside: { source: 'platform' } }],
     'replace strict': [{ value: true, needs: alsoRead }],
     consistency: plain('serializable'),
     contentBase64: [{ value: btoa('{"x":3}'), beside: { content: undefined } }],

@@ -27,7 +27,7 @@ async function runsTheWorkflow(run: PageRun): Promise<void> {
     const { environment, steps }: Job = workflow.jobs[name];
     expect(environment).toBe(name === 'sync' ? 'settings-deploy' : 'settings-review');
     const scripts = steps.map((step) => step.run ?? '').filter((script) => /\b(git|latchkey) /.test(script));
-    const quick = scripts.join('\n').replace('--rollout', '--bake 100ms --rollout');
+    const quick = scripts.join('\n').replace('config sync', 'config sync --bake 100ms');
     const role = environment.replace('settings-', '');
     return run.shell(`export PROPOSED=proposed LATCHKEY_TOKEN=$(cat ${role}.token)\n${quick}`).exitCode;
   };
