@@ -15,6 +15,8 @@ import type { SyncJob } from './sync-job.js';
 import { folderJson, folderMarkdown, folderText } from './sync-text.js';
 import { abortWarnings, compareInTurn, revertedIn, type Reverted, type Waiting } from './turn.js';
 
+const NEW_HISTORY = 'the cluster was recreated or restored, so what this sync wrote may be lost; run it again';
+
 export async function showFolderPlan(job: SyncJob, folder: string, format: PlanFormat, output: Output): Promise<void> {
   const comparison = await compareFolder(job, true);
   const { files: compared, errors } = comparison;
@@ -40,10 +42,18 @@ export async function syncFolder(job: SyncJob, following: Following, waiting: Om
   const [written, aborted] = [new Array<Written>(), new Array<Reverted>()];
   const note = (text: string): void => (json ? undefined : output.note(text));
   let plan: FolderPlan | undefined;
+  const history = new AbortController();
   try {
-    plan = await planFolder(job, await compareInTurn(job, { ...waiting, note }, aborted));
+    const comparison = await compareInTurn(job, { ...waiting, note }, aborted);
+    // A step relies on the earlier ones, which a restore may have undone. A closed client sends no more of them.
+    job.latchkey.on('historyChanged', () => {
+      history.abort();
+      void job.latchkey.close();
+    });
+    plan = await planFolder(job, comparison);
     if (!json) output.line(folderText(plan));
     if (plan.isAccepted && !(await store({ job, following }, plan, written))) interrupt.signal.throwIfAborted();
+    history.signal.throwIfAborted();
   } catch (error) {
     const exitCode = interrupt.exitCode();
     if (exitCode !== null) {
@@ -51,6 +61,8 @@ export async function syncFolder(job: SyncJob, following: Following, waiting: Om
       return output.exitWith(exitCode);
     }
     const report = reportOf(error);
+    if (history.signal.aborted)
+      throw new CliError(EXIT_CODE.outcomeUnknown, NEW_HISTORY, 'OUTCOME_UNKNOWN', { ...report.details, written });
     // The step in question may yet be stored.
     const progress = progressText(plan, written, report.exitCode === EXIT_CODE.outcomeUnknown);
     throw new CliError(report.exitCode, `${report.message}; ${progress}`, report.code, { ...report.details, written });
