@@ -15,7 +15,8 @@ describe('processes that are replaced while they run, FAILURE-MODES 33', () => {
     ['freshReads', 'sole-voter-trusts-itself'],
     ['leaseLifetime', 'sole-voter-renews-unconfirmed'],
   ] as const)('break %s with the mutant %s', async ([invariant, mutant], { signal }) => {
-    const sweep = '--profile sole --seeds 1..100 --seconds 20 --jobs 1 --stop';
+    // A run ends at its first violation, and one mutant breaks both invariants, so the sweep goes on after a failed seed.
+    const sweep = '--profile sole --seeds 1..8 --seconds 20 --jobs 1';
     const { stdout, stderr } = await runSimulator(sweep, signal, mutant);
     expect(stdout + stderr).toContain(`${invariant} is broken`);
   });
