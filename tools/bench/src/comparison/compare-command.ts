@@ -27,7 +27,7 @@ type CompareFlags = Partial<ComparisonSettings> & {
 /** The same work against Latchkey and every peer that is installed. */
 export function compareCommand(): Command {
   return new Command('compare')
-    .description('Runs the same work against Latchkey and each installed peer, in turns, with three members each.')
+    .description('Runs the same work against Latchkey and each installed peer, in turns.')
     .option('--quick', 'a smoke test: one short round at small sizes')
     .option('--all', 'add the optional workloads, and run each workload on every peer that supports it')
     .option('--only <workloads>', WORKLOAD_CHOICES.join(', '), listOf(WORKLOAD_CHOICES))
@@ -55,7 +55,12 @@ async function compare(flags: CompareFlags, command: Command): Promise<void> {
     settings,
     machine: describeMachine(),
     systems: await Promise.all(
-      systems.map(async (system) => ({ name: system.name, title: system.title, version: await system.version() })),
+      systems.map(async (system) => ({
+        name: system.name,
+        title: system.title,
+        isReplicated: system.isReplicated ?? true,
+        version: await system.version(),
+      })),
     ),
     skipped,
   });

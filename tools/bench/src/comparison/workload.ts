@@ -7,9 +7,9 @@ import type { Sample } from './quantity.js';
 export const STAGES = ['everyday', 'load', 'rest', 'sessions', 'large'] as const;
 export type Stage = (typeof STAGES)[number];
 
-export const LATCHKEY_SYSTEMS: readonly SystemName[] = ['latchkey', 'embedded'];
-/** The systems that replicate and sync a write before they acknowledge it. */
-export const DURABLE_SYSTEMS: readonly SystemName[] = [...LATCHKEY_SYSTEMS, 'etcd', 'zookeeper', 'bare'];
+export const LATCHKEY_SYSTEMS: readonly SystemName[] = ['latchkey', 'embedded', 'one-postgres'];
+/** The systems that sync a write before they acknowledge it, on a majority if they replicate. */
+export const DURABLE_SYSTEMS: readonly SystemName[] = [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd', 'zookeeper', 'bare'];
 
 export type WorkloadContext = {
   readonly cluster: Cluster;

@@ -23,7 +23,7 @@ export function requireProgram(name: string): string {
 /** The first thing in the program's answer that looks like a version. */
 export async function versionOf(program: string, ...flags: readonly string[]): Promise<string> {
   const { stdout, stderr } = await promisify(execFile)(program, flags, { timeout: VERSION_LIMIT_MS });
-  return /\d+\.\d+\.\d+/.exec(stdout + stderr)?.[0] ?? 'unknown';
+  return /\d+\.\d+(\.\d+)?/.exec(stdout + stderr)?.[0] ?? 'unknown';
 }
 
 function isExecutable(path: string): boolean {

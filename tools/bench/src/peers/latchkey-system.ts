@@ -1,16 +1,10 @@
-import { connect } from '@latchkey/sdk';
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { UpCluster } from '../../../../test/support/launcher/up-cluster.js';
-import { latchkeyHttpClient } from './http-clients.js';
-import { openLatchkeySession } from './latchkey-session.js';
-import { connectOneOfMany } from './latchkey-crowd.js';
-import { LatchkeyClient } from './latchkey-client.js';
-import type { Client, Cluster, KeyValueClient, Member, Purpose, Session, System } from './system.js';
-
-type RunningNode = Member & { readonly clientUrl: string };
+import { LatchkeyCluster, NO_QUOTA, type RunningNode } from './latchkey-cluster.js';
+import type { System } from './system.js';
 
 /** Three nodes, each on a Postgres of its own, brought up by `latchkey up` as a user would. */
 export const latchkeySystem: System = {
@@ -19,48 +13,30 @@ export const latchkeySystem: System = {
   abilities: ['put', 'kv', 'lock', 'watch', 'leader', 'http', 'sessions', 'sdk'],
   missing: () => null,
   version: workingTree,
-  create: async (directory) => new LatchkeyCluster(join(directory, 'data'), 'postgres'),
+  create: async (directory) => new ThreeNodes(join(directory, 'data'), 'postgres'),
 };
 
 export const embeddedSystem: System = {
   ...latchkeySystem,
   name: 'embedded',
   title: 'Latchkey on the embedded store',
-  create: async (directory) => new LatchkeyCluster(join(directory, 'data'), 'embedded'),
+  create: async (directory) => new ThreeNodes(join(directory, 'data'), 'embedded'),
 };
 
-class LatchkeyCluster implements Cluster {
+class ThreeNodes extends LatchkeyCluster {
   #up: UpCluster | null = null;
 
   constructor(
     private readonly data: string,
     private readonly storage: 'postgres' | 'embedded',
-  ) {}
-
-  async start(): Promise<void> {
-    await this.revive();
-    await this.settledLeader();
+  ) {
+    super();
   }
 
   members(): readonly RunningNode[] {
     return (this.#up?.nodes() ?? []).flatMap(({ id, clientUrl, process: node, postgres }) =>
       node === null ? [] : [{ id, clientUrl, pid: node.pid, otherPids: postgres === null ? [] : [postgres.pid] }],
     );
-  }
-
-  async connect(purpose: Purpose, member?: RunningNode): Promise<Client> {
-    const endpoints = (member === undefined ? this.members() : [member]).map(({ clientUrl }) => clientUrl);
-    if (purpose === 'crowd') return new LatchkeyClient(await connectOneOfMany(endpoints));
-    if (purpose === 'failover') return new LatchkeyClient(await connect({ endpoints }));
-    return new LatchkeyClient(await connect({ endpoints: [(await this.settledLeader()).clientUrl] }));
-  }
-
-  connectHttp({ clientUrl }: RunningNode): KeyValueClient {
-    return latchkeyHttpClient(clientUrl);
-  }
-
-  openSession({ clientUrl }: RunningNode, ttlMs: number): Promise<Session> {
-    return openLatchkeySession(clientUrl, ttlMs);
   }
 
   async settledLeader(): Promise<RunningNode> {
@@ -70,21 +46,16 @@ class LatchkeyCluster implements Cluster {
 
   /** `up` itself starts a node again that has died. */
   async revive(): Promise<void> {
-    // A million keys exceed the default quota.
     this.#up ??= await UpCluster.launch({
       data: this.data,
       storage: this.storage,
-      variables: { LATCHKEY_QUOTA_BYTES: '0' },
+      variables: NO_QUOTA,
     });
     this.#up.revive();
   }
 
   async halt(): Promise<void> {
     await this.#up?.stop();
-  }
-
-  stop(): Promise<void> {
-    return this.halt();
   }
 }
 

@@ -1,12 +1,17 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { Program } from '../../../../test/support/launcher/program.js';
+import { Program, type Variables } from '../../../../test/support/launcher/program.js';
 import type { Member } from './system.js';
 
 export const MEMBER_COUNT = 3;
 const STOP_LIMIT_MS = 15_000;
 
-export type MemberPlan = { readonly id: string; readonly command: string; readonly arguments: readonly string[] };
+export type MemberPlan = {
+  readonly id: string;
+  readonly command: string;
+  readonly arguments: readonly string[];
+  readonly env?: Variables;
+};
 
 /** Processes that are one member each, with a directory of their own, and that can be started again on it. */
 export class MemberGroup {
@@ -25,7 +30,10 @@ export class MemberGroup {
       if (this.#processes.get(plan.id)?.runs === true) continue;
       const logFile = join(this.directory, `${plan.id}.log`);
       // Linux shares the CPU between sessions first (autogroup), and `latchkey up` gives each of its servers one.
-      this.#processes.set(plan.id, new Program(plan.command, plan.arguments, { logFile, detached: true }));
+      this.#processes.set(
+        plan.id,
+        new Program(plan.command, plan.arguments, { logFile, env: plan.env, detached: true }),
+      );
     }
     return Promise.resolve();
   }

@@ -12,6 +12,7 @@ const REDLOCK_OPTIONS = { driftFactor: 0.01, retryCount: -1, retryDelay: 200, re
 export const redlockSystem: System = {
   name: 'redlock',
   title: 'redlock on three Redis (ioredis)',
+  isReplicated: false,
   abilities: ['lock'],
   ...redisProgram,
   create: (directory) =>

@@ -1,8 +1,18 @@
 /**
  * `latchkey` runs on Postgres and `embedded` on the embedded store. `redlock` is three Redis servers with the
- * redlock client, for locks alone. `bare` shows what Node allows.
+ * redlock client, for locks alone. `bare` shows what Node allows. `one-postgres` is Latchkey with a standby,
+ * and `lease-table` is that Postgres without Latchkey.
  */
-export const SYSTEM_NAMES = ['latchkey', 'embedded', 'etcd', 'zookeeper', 'redlock', 'bare'] as const;
+export const SYSTEM_NAMES = [
+  'latchkey',
+  'embedded',
+  'one-postgres',
+  'lease-table',
+  'etcd',
+  'zookeeper',
+  'redlock',
+  'bare',
+] as const;
 export type SystemName = (typeof SYSTEM_NAMES)[number];
 
 /** What a workload needs. `kv`: also reads. `leader`: more than one member, one of which can be lost. `sdk`: serves Latchkey's SDK. */
@@ -15,6 +25,8 @@ export const BULK_INSERT_KEYS = 128;
 export interface System {
   readonly name: SystemName;
   readonly title: string;
+  /** False if no server copies its data to another. */
+  readonly isReplicated?: boolean;
   readonly abilities: readonly Ability[];
   /** null when it is installed; else what is missing, for people. */
   missing(): string | null;

@@ -11,7 +11,12 @@ export type ComparisonReport = {
   readonly mode: 'full' | 'quick';
   readonly settings: ComparisonSettings;
   readonly machine: Machine;
-  readonly systems: readonly { readonly name: SystemName; readonly title: string; readonly version: string }[];
+  readonly systems: readonly {
+    readonly name: SystemName;
+    readonly title: string;
+    readonly isReplicated?: boolean;
+    readonly version: string;
+  }[];
   /** Wanted, but not installed. */
   readonly skipped: readonly { readonly name: string; readonly missing: string }[];
   readonly failures: readonly Failure[];

@@ -27,7 +27,13 @@ export function resultMarkdown(report: ComparisonReport): string {
   const parts = [
     ...(report.mode === 'quick' ? ['**A smoke test, too short to quote.**'] : []),
     `Medians of ${settings.rounds} rounds on ${report.startedAt.slice(0, 10)}, with Node ${machine.node} on ${machine.cores} × ${machine.cpu} and ${machine.memoryGiB} GiB.\nVersions: ${versions}.`,
-    table(['Workload', ...systems.map(({ name }) => name)], figures),
+    table(
+      [
+        'Workload',
+        ...systems.map(({ name, isReplicated }) => (isReplicated === false ? `${name} (not replicated)` : name)),
+      ],
+      figures,
+    ),
     caveats.join('\n'),
   ];
   return `${parts.join('\n\n').trimEnd()}\n`;

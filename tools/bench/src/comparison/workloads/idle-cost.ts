@@ -16,7 +16,7 @@ export const idleCost: Workload = {
   title: WORKLOAD_NAMES.idle,
   stage: 'load',
   needs: [],
-  systems: [...LATCHKEY_SYSTEMS, 'etcd', 'zookeeper', 'redlock'],
+  systems: [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd', 'zookeeper', 'redlock'],
   turnMs: 4_000,
   start: async ({ cluster, settings }) => {
     await sleep(SETTLE_MS * settings.timeScale);

@@ -63,6 +63,6 @@ export const GROWTH_WORKLOADS: readonly Workload[] = (['put', 'get'] as const).m
   name: 'growth',
   needs: ['kv'],
   stage: 'large',
-  systems: [...LATCHKEY_SYSTEMS, 'etcd'],
+  systems: [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd'],
   isOptional: true,
 }));

@@ -17,7 +17,7 @@ export const restart: Workload = {
   title: 'restart',
   stage: 'large',
   needs: ['kv'],
-  systems: [...LATCHKEY_SYSTEMS, 'etcd'],
+  systems: [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd'],
   maxRounds: 3,
   start: async ({ cluster, client, keys }) => {
     await fill({ client, keys });

@@ -14,7 +14,7 @@ export const restedMemory: Workload = {
   title: WORKLOAD_NAMES.rested,
   stage: 'rest',
   needs: ['kv'],
-  systems: [...LATCHKEY_SYSTEMS, 'etcd'],
+  systems: [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd'],
   maxRounds: 1,
   start: async ({ cluster, client, keys, settings }) => {
     await fill({ client, keys });
