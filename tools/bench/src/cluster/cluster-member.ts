@@ -23,6 +23,8 @@ export type UnaskedEnd = { readonly id: string; readonly code: number | null; re
 /** One node and its own Postgres, as processes that can be killed one by one. */
 export class ClusterMember {
   readonly unaskedEnds: UnaskedEnd[] = [];
+  /** The member whose Postgres this one uses instead of its own. */
+  storeOwner: ClusterMember | null = null;
   private node: Program | null = null;
   /** Null while it is down. */
   private postgres: EmbeddedPostgres | null = null;
@@ -54,12 +56,12 @@ export class ClusterMember {
   }
 
   get databaseUrl(): string {
-    return this.knownDatabaseUrl;
+    return (this.storeOwner ?? this).knownDatabaseUrl;
   }
 
-  /** Does nothing for a node on the embedded store. @throws Error when it does not start in time, or the member has ended */
+  /** Does nothing without a Postgres of its own. @throws Error when it does not start in time, or the member has ended */
   async startPostgres(): Promise<void> {
-    if (this.isEmbedded) return;
+    if (this.isEmbedded || this.storeOwner !== null) return;
     // Somebody's outgoing connection may have the port for a moment.
     const start = waitFor(
       `the Postgres of ${this.place.id}`,
@@ -80,6 +82,13 @@ export class ClusterMember {
     const keepAlive = setInterval(() => undefined, KEEP_ALIVE_MS);
     await postgres.exited;
     clearInterval(keepAlive);
+  }
+
+  /** A fast shutdown, as in a planned restart. */
+  async stopPostgres(): Promise<void> {
+    const { postgres } = this;
+    this.postgres = null;
+    await postgres?.stop();
   }
 
   startNode(): void {
@@ -104,10 +113,10 @@ export class ClusterMember {
     });
   }
 
-  /** It stays down until `startNode`. */
-  async endNode(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+  /** It stays down until `startNode`. @returns its exit code */
+  async endNode(signal: 'SIGKILL' | 'SIGTERM'): Promise<number | null> {
     this.shallRun = false;
-    await this.node?.stop(signal);
+    return (await this.node?.stop(signal)) ?? null;
   }
 
   beginWindow(): void {

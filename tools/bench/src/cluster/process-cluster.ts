@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from '../../../../test/support/launcher/cluster.js';
 import { nodeIds, peerList, placeNode } from '../../../../test/support/launcher/nodes.js';
+import { activeUrl } from '../standby/active-process.js';
 import { ClusterMember, type UnaskedEnd } from './cluster-member.js';
 
 const NODES = 3;
+const PROCESS_IDS = ['p1', 'p2', 'p3'];
 const SECRET_BYTES = 24;
 /** On a very busy machine, with a million keys to load, after all have been killed. What is judged is judged by its own limit. */
 const READY_LIMIT_MS = 600_000;
@@ -16,6 +18,8 @@ export type StorageKind = (typeof STORAGE_KINDS)[number];
 
 export type ClusterOptions = {
   readonly storage?: StorageKind;
+  /** Three processes of one node on one Postgres, instead of three nodes. */
+  readonly hasStandbys?: boolean;
   /** LATCHKEY_… variables for all nodes. */
   readonly settings?: Readonly<Record<string, string>>;
 };
@@ -34,19 +38,26 @@ export class ProcessCluster extends Cluster implements AsyncDisposable {
   private constructor(
     readonly directory: string,
     private readonly members: ReadonlyMap<string, ClusterMember>,
+    readonly hasStandbys: boolean,
   ) {
     super();
   }
 
   /** On fresh data; resolves when all nodes are ready. */
-  static async start({ storage = 'postgres', settings = {} }: ClusterOptions = {}): Promise<ProcessCluster> {
+  static async start({
+    storage = 'postgres',
+    settings = {},
+    hasStandbys = false,
+  }: ClusterOptions = {}): Promise<ProcessCluster> {
     if (ProcessCluster.isOver) throw new Error('no cluster is started any more');
-    const places = await Promise.all(nodeIds(NODES).map(placeNode));
+    const places = await Promise.all((hasStandbys ? PROCESS_IDS : nodeIds(NODES)).map(placeNode));
     // Nothing is waited for between here and `running`: who is stopped in between would leave it behind.
     const directory = mkdtempSync(join(tmpdir(), 'latchkey-bench-'));
     const shared = {
       LATCHKEY_CLUSTER_ID: 'bench',
-      LATCHKEY_PEERS: peerList(places),
+      ...(hasStandbys
+        ? { LATCHKEY_STANDBY: 'true', LATCHKEY_NODE_ID: 'n1', XDG_STATE_HOME: directory }
+        : { LATCHKEY_PEERS: peerList(places) }),
       LATCHKEY_PEER_SECRET: randomBytes(SECRET_BYTES).toString('hex'),
       LATCHKEY_STORAGE: storage,
       // A million keys exceed the default.
@@ -55,7 +66,12 @@ export class ProcessCluster extends Cluster implements AsyncDisposable {
     };
     const nodeFlags = process.env['BENCH_NODE_FLAGS']?.split(' ').filter((flag) => flag !== '') ?? [];
     const members = places.map((place) => new ClusterMember(place, join(directory, place.id), shared, nodeFlags));
-    const cluster = new ProcessCluster(directory, new Map(members.map((member) => [member.place.id, member])));
+    if (hasStandbys) for (const member of members.slice(1)) member.storeOwner = members[0] ?? null;
+    const cluster = new ProcessCluster(
+      directory,
+      new Map(members.map((member) => [member.place.id, member])),
+      hasStandbys,
+    );
     cluster.token = settings['LATCHKEY_BOOTSTRAP_TOKEN'];
     ProcessCluster.running.add(cluster);
     try {
@@ -77,6 +93,22 @@ export class ProcessCluster extends Cluster implements AsyncDisposable {
 
   get ids(): readonly string[] {
     return [...this.members.keys()];
+  }
+
+  /** The members that have a store of their own. */
+  get storeIds(): readonly string[] {
+    return this.ids.filter((id) => this.member(id).storeOwner === null);
+  }
+
+  /** With standbys: the active process, once the others could take over from it. */
+  override leader(among: readonly string[] = this.ids): Promise<string> {
+    return this.hasStandbys ? this.until('an active process', () => this.activeProcess(among)) : super.leader(among);
+  }
+
+  /** @throws Error during a takeover */
+  async activeProcess(among: readonly string[] = this.ids): Promise<string | undefined> {
+    const url = await activeUrl(among.map((id) => this.url(id)));
+    return among.find((id) => this.url(id) === url);
   }
 
   url(id: string): string {

@@ -1,15 +1,17 @@
 // A client process. The resident works for the whole run; a visitor works briefly, then closes or dies by SIGKILL.
+// A cron replica ends in one of these ways during a run.
 import { connect } from '@latchkey/sdk';
 import { contender, joinServices, lead, workForever } from './client-work.js';
+import { runReplica } from './cron/replica.js';
 import { rest, Tally } from './tally.js';
 
-export type ClientRole = 'resident' | 'closed visitor' | 'killed visitor';
+export type ClientRole = 'resident' | 'closed visitor' | 'killed visitor' | 'cron replica';
 
 const REPORT_MS = 1_000;
 const VISIT_ROUNDS = 6;
 
-// Only `SoakRun` starts this program, always with a role.
-const [role, ...endpoints] = process.argv.slice(2) as [ClientRole, ...string[]];
+// Only `ClientProcesses` starts this program, always with a role.
+const [role, out, ...endpoints] = process.argv.slice(2) as [ClientRole, string, ...string[]];
 const tally = new Tally();
 const report = (): Promise<unknown> => new Promise((resolve) => process.send?.(tally.take(), resolve));
 setInterval(() => void report(), REPORT_MS);
@@ -32,7 +34,7 @@ if (role === 'resident') {
   await joinServices(client, tally);
   await workForever(client, endpoints, tally);
 } else {
-  await visit().then(
+  await (role === 'cron replica' ? runReplica(endpoints, out) : visit()).then(
     () => tally.succeeded(role),
     (error: unknown) => tally.failed(role, error),
   );

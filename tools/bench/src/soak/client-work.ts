@@ -7,6 +7,8 @@ const WAIT_MS = 30_000;
 const ONCE_FOR_MS = 20_000;
 const SAVE_MS = 8_000;
 const HOLD_MS = 20;
+/** One hold follows another, so that a fault which costs a lock is counted. */
+const LONG_HOLD_MS = 15_000;
 
 /** What every client process does for as long as it lives. */
 export async function joinServices(client: Latchkey, tally: Tally): Promise<() => Promise<unknown>> {
@@ -57,6 +59,10 @@ export function workForever(client: Latchkey, endpoints: readonly string[], tall
       // A delete may have come in between.
       tally.check(entry === null || entry.modRevision >= revision, `a read of ${key} missed revision ${revision}`);
     }),
+    tally.repeat('counter', 250, counter(client, tally)),
+    tally.repeat('long hold', LONG_HOLD_MS, () =>
+      client.lock('long').run(({ signal }) => rest(LONG_HOLD_MS, signal).then(() => signal.throwIfAborted())),
+    ),
     tally.repeat('delete', 3_000, (round) => client.kv.delete(`keys/${round % KEYS}`)),
     tally.repeat('lease', 2_000, async (round) => {
       const lease = await client.lease({ ttlMs: 10_000 });
@@ -93,6 +99,18 @@ export function workForever(client: Latchkey, endpoints: readonly string[], tall
       await contender(guest, tally)();
     }),
   ]);
+}
+
+/** Reads a key before it writes it again, so that a fault between two rounds cannot hide the loss of a write. */
+function counter(client: Latchkey, tally: Tally): (round: number) => Promise<void> {
+  let acknowledged = 0;
+  return async (round) => {
+    const found = (await client.kv.get('counter'))?.modRevision ?? 0;
+    tally.check(found >= acknowledged, `the counter is at revision ${found}, but ${acknowledged} was acknowledged`);
+    const { revision } = await client.kv.put('counter', String(round));
+    tally.check(revision > found, `a write got revision ${revision} after ${found}`);
+    acknowledged = revision;
+  };
 }
 
 /** Holds the lock that all clients want, for a moment. */

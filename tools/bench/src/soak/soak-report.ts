@@ -57,8 +57,12 @@ export function trendsOf(samples: readonly Sample[], warmUpMinutes: number): rea
 }
 
 /** The kinds of work that never succeeded, or have stopped: their flat series would prove nothing. */
-export function idleKinds(samples: readonly Sample[], kinds: readonly string[]): readonly string[] {
-  const recent = samples.filter(({ minute }) => minute >= (samples.at(-1)?.minute ?? 0) - IDLE_LIMIT_MINUTES);
+export function idleKinds(
+  samples: readonly Sample[],
+  kinds: readonly string[],
+  limitMinutes: number = IDLE_LIMIT_MINUTES,
+): readonly string[] {
+  const recent = samples.filter(({ minute }) => minute >= (samples.at(-1)?.minute ?? 0) - limitMinutes);
   return kinds.filter((kind) => recent.every(({ successes }) => (successes[kind] ?? 0) === 0));
 }
 
@@ -91,4 +95,4 @@ function trendRow({ subject, level, points }: Trend): string {
 }
 
 const row = (subject: string, level: string, cells: readonly string[]): string =>
-  subject.padEnd(22) + level.padEnd(24) + cells.map((cell) => cell.padStart(11)).join(' ');
+  subject.padEnd(26) + level.padEnd(24) + cells.map((cell) => cell.padStart(11)).join(' ');

@@ -1,47 +1,53 @@
-import { execFile, fork, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { appendFileSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { execFile, type ChildProcess } from 'node:child_process';
+import { appendFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { Latchkey } from '@latchkey/sdk';
 import { builtFile } from '../../../../test/support/launcher/built-file.js';
 import type { ProcessCluster } from '../cluster/process-cluster.js';
 import { connectToLeader } from '../durability/leader-client.js';
-import { describeFault, strike, type Fault } from '../rounds/fault.js';
-import type { ClientRole } from './client-host.js';
+import { ClientProcesses } from './client-processes.js';
+import { CRON_KINDS, CronAudit } from './cron/cron-audit.js';
+import type { Faults } from './faults.js';
+import { nodeFaults } from './node-faults.js';
 import { probeFlags, readLatencies, readNode, readProcess, readStore } from './readings.js';
-import { describeSamples, idleKinds, type Sample } from './soak-report.js';
-import { rest, Tally, type Tallied } from './tally.js';
+import { describeSamples, idleKinds, type Reading, type Sample } from './soak-report.js';
+import { standbyFaults } from './standby-faults.js';
+import { rest, Tally } from './tally.js';
 
 export type SoakPlan = {
+  readonly name: string;
   readonly minutes: number;
   readonly out: string;
   readonly probeFolder: string;
   readonly sampleMs: number;
-  readonly killMs: number;
   readonly warmUpMinutes: number;
 };
+
+/** A fault, until all servers have recovered from it. Times are of the wall clock, like fire times. */
+type Strike = { readonly minute: number; readonly fromMs: number; text: string; toMs: number };
 
 // prettier-ignore
 const KINDS = [
   'new lock', 'contended lock', 'put and get', 'delete', 'lease', 'run once', 'cron', 'election', 'partition start',
   'checkpoint', 'short watch', 'watch event', 'sync', 'sync with roll-out', 'live change', 'short client',
-  'closed visitor', 'killed visitor', 'kill',
+  'closed visitor', 'killed visitor', 'counter', 'long hold', ...CRON_KINDS,
 ];
-const SPARED = 'n1';
+const CRON_REPLICAS = 3;
+const RECOVERY_LIMIT_MS = 120_000;
 const LOCK_HISTORY_HOLDS = 10_000;
 const FILLERS = 50;
 const CHILD_LIMIT_MS = 180_000;
 
-/** The load, the kills and the samples of one soak. */
+/** The load, the faults and the samples of one soak. */
 export class SoakRun {
   private readonly samples: Sample[] = [];
   private readonly problems: string[] = [];
-  private readonly kills: string[] = [];
+  private readonly strikes: Strike[] = [];
   private readonly tally: Tally;
-  private readonly clientLog: number;
+  private readonly faults: Faults;
   private startMs = performance.now();
   private resident: ChildProcess | null = null;
-  private isStriking = false;
 
   constructor(
     private readonly cluster: ProcessCluster,
@@ -49,22 +55,31 @@ export class SoakRun {
     private readonly stop: AbortController,
   ) {
     this.tally = new Tally(stop.signal);
-    this.clientLog = openSync(join(plan.out, 'clients.log'), 'w');
+    this.faults = (cluster.hasStandbys ? standbyFaults : nodeFaults)(cluster, this.tally, plan.minutes);
     writeFileSync(join(plan.out, 'samples.jsonl'), '');
   }
 
   /** Resolves when the time is over, the run is stopped, or it has found a problem. */
   async run(): Promise<{ readonly isPassed: boolean; readonly report: string }> {
     const { tally, plan, stop } = this;
+    const clients = new ClientProcesses(plan.out, this.cluster.endpoints, tally, stop.signal);
     this.writeReport('starting');
-    await this.prepare();
+    await using client = await connectToLeader(this.cluster);
+    await this.prepare(client);
     this.startMs = performance.now();
-    const resident = this.startClient('resident', probeFlags(plan.probeFolder, plan.sampleMs));
+    const resident = clients.start('resident', { execArgv: [...probeFlags(plan.probeFolder, plan.sampleMs)] });
     this.resident = resident;
+    const audit = new CronAudit(plan.out, tally, (fromMs, toMs) => this.hadFault(fromMs, toMs));
     const loops = [
-      tally.repeat('visit', 40_000, (round) => this.visit(round % 3 === 1 ? 'killed visitor' : 'closed visitor')),
+      tally.repeat('visit', 40_000, (round) =>
+        clients.run(round % 3 === 1 ? 'killed visitor' : 'closed visitor', { timeout: CHILD_LIMIT_MS }),
+      ),
+      ...Array.from({ length: CRON_REPLICAS }, () =>
+        tally.repeat('end of a cron replica', 1_000, () => clients.run('cron replica')),
+      ),
+      tally.repeat('cron audit', plan.sampleMs, () => audit.check(client)),
       this.syncRepeatedly(),
-      this.killRepeatedly(),
+      this.strikeRepeatedly(),
       this.sampleRepeatedly(),
     ];
     while (!stop.signal.aborted && this.minute < plan.minutes && this.problems.length === 0) {
@@ -74,7 +89,10 @@ export class SoakRun {
     stop.abort();
     // A restart may wait for a node for minutes; ending the cluster ends it.
     await Promise.race([Promise.all(loops), rest(5_000)]);
-    this.problems.push(...idleKinds(this.samples, KINDS).map((kind) => `no recent success of: ${kind}`));
+    // Faults may have paused for half of the run.
+    const faultMinutes = this.cluster.hasStandbys ? Infinity : undefined;
+    const idle = [...idleKinds(this.samples, KINDS), ...idleKinds(this.samples, this.faults.kinds, faultMinutes)];
+    this.problems.push(...tally.violations, ...idle.map((kind) => `no recent success of: ${kind}`));
     const isPassed = this.problems.length === 0;
     return { isPassed, report: this.writeReport(isPassed ? 'passed' : 'NOT PASSED') };
   }
@@ -84,8 +102,7 @@ export class SoakRun {
   }
 
   /** No setting lowers the limit of the lock history, so it is filled at once instead of growing for half an hour. */
-  private async prepare(): Promise<void> {
-    await using client = await connectToLeader(this.cluster);
+  private async prepare(client: Latchkey): Promise<void> {
     await client.config('soak').setRetention({ versions: 3 });
     let holds = 0;
     const fill = async (): Promise<void> => {
@@ -97,28 +114,6 @@ export class SoakRun {
       }
     };
     await Promise.all(Array.from({ length: FILLERS }, fill));
-  }
-
-  private startClient(role: ClientRole, execArgv: readonly string[] = []): ChildProcess {
-    const child = fork(new URL('./client-host.js', import.meta.url), [role, ...this.cluster.endpoints], {
-      execArgv: [...execArgv],
-      stdio: ['ignore', this.clientLog, this.clientLog, 'ipc'],
-      signal: this.stop.signal,
-      killSignal: 'SIGKILL',
-      ...(role === 'resident' ? {} : { timeout: CHILD_LIMIT_MS }),
-    });
-    child.on('message', (tallied: Tallied) => this.tally.add(tallied));
-    child.on('error', (error) => this.stop.signal.aborted || this.problems.push(`a ${role} failed: ${error.message}`));
-    return child;
-  }
-
-  private async visit(role: ClientRole): Promise<void> {
-    const child = this.startClient(role);
-    const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
-    if (child.killed) throw new Error(`a ${role} did not end in time`);
-    // Ctrl-C reaches the children too.
-    const isExpected = code === 0 || signal === 'SIGINT' || (signal === 'SIGKILL' && role === 'killed visitor');
-    this.tally.check(isExpected, `a ${role} ended by itself with ${signal ?? code}; see clients.log`);
   }
 
   private async syncRepeatedly(): Promise<void> {
@@ -147,29 +142,24 @@ export class SoakRun {
     });
   }
 
-  private async killRepeatedly(): Promise<void> {
-    await rest(this.plan.killMs, this.stop.signal);
-    await this.tally.repeat('kill', this.plan.killMs, async (round) => {
-      // The periods differ, so each victim meets each kind of kill as leader and as follower.
-      const id = round % 2 === 0 ? 'n2' : 'n3';
-      const fault: Fault = { kind: round % 3 === 1 ? 'postgres' : 'node', id, afterMs: 2_000, downMs: 3_000 };
-      this.isStriking = true;
+  private async strikeRepeatedly(): Promise<void> {
+    const { faults, tally, stop } = this;
+    await rest(faults.intervalMs, stop.signal);
+    await tally.repeat('turn for a fault', faults.intervalMs, async () => {
+      // In a short run, the first faults may take longer than planned.
+      if (this.strikes.length >= faults.kinds.length && faults.isCalm(this.minute)) return;
+      const strike: Strike = { minute: this.minute, text: 'a fault', fromMs: Date.now(), toMs: Infinity };
+      const round = this.strikes.push(strike) - 1;
       try {
-        if (round % 4 === 0 || round % 4 === 3) await this.makeLeader(id);
-        const role = (await this.cluster.leader()) === id ? 'leader' : 'follower';
-        this.kills.push(`  minute ${this.minute.toFixed(1)}: ${describeFault(fault)} (${role})`);
-        await strike(this.cluster, fault);
-        await this.cluster.ready(id);
+        tally.succeeded(await faults.strike(round, (text) => (strike.text = text)));
       } finally {
-        this.isStriking = false;
+        strike.toMs = Date.now();
       }
     });
   }
 
-  private async makeLeader(to: string): Promise<void> {
-    await this.cluster
-      .call(to, '/v1/leadership/transfer', { to })
-      .catch((error: unknown) => this.tally.failed('transfer', error));
+  private hadFault(fromMs: number, toMs: number = Date.now()): boolean {
+    return this.strikes.some((strike) => strike.fromMs <= toMs && strike.toMs >= fromMs);
   }
 
   private async sampleRepeatedly(): Promise<void> {
@@ -184,10 +174,12 @@ export class SoakRun {
       const agrees = statuses.every((other) => other.appliedIndex !== appliedIndex || other.stateHash === stateHash);
       tally.check(agrees, `${nodeId} differs from another node at index ${appliedIndex}`);
     }
-    const leader = statuses.find(({ role }) => role === 'leader')?.nodeId ?? null;
+    const [leader = null] = cluster.hasStandbys
+      ? await this.answered([cluster.activeProcess()])
+      : statuses.filter(({ role }) => role === 'leader').map(({ nodeId }) => nodeId);
     const readings = await this.answered([
       readProcess('client', this.resident?.pid ?? 0, plan.probeFolder),
-      ...cluster.ids.flatMap((id) => [readNode(cluster, id, plan.probeFolder), readStore(cluster, id)]),
+      ...this.readServers(leader),
     ]);
     const { successesMs, failures, violations } = tally.take();
     this.problems.push(...violations);
@@ -203,16 +195,26 @@ export class SoakRun {
     appendFileSync(join(plan.out, 'samples.jsonl'), `${JSON.stringify(sample)}\n`);
     if (this.stop.signal.aborted) return;
     this.writeReport('running');
-    // What only a leader keeps shows best in the node that is never restarted.
-    if (leader !== SPARED && !this.isStriking) await this.makeLeader(SPARED);
+    if (!this.hadFault(Date.now())) await this.faults.settle?.(leader);
+  }
+
+  /** With standbys, a process has a series for each role, because only the active one holds the state. */
+  private readServers(leader: string | null): readonly Promise<Reading>[] {
+    const { cluster, plan } = this;
+    if (cluster.hasStandbys && leader === null) return [];
+    const read = async (id: string): Promise<Reading> => {
+      const reading = await readNode(cluster, id, plan.probeFolder);
+      return cluster.hasStandbys ? { ...reading, subject: `${id} ${id === leader ? 'active' : 'standby'}` } : reading;
+    };
+    return [...cluster.ids.map(read), ...cluster.storeIds.map((id) => readStore(cluster, id))];
   }
 
   /** What is down on purpose leaves a gap; any other gap is counted. */
   private async answered<Answer>(asked: readonly Promise<Answer>[]): Promise<Answer[]> {
-    const wasStriking = this.isStriking;
+    const startMs = Date.now();
     return (await Promise.allSettled(asked)).flatMap((result) => {
       if (result.status === 'fulfilled') return [result.value];
-      if (!wasStriking && !this.isStriking && !this.stop.signal.aborted) this.tally.failed('reading', result.reason);
+      if (!this.hadFault(startMs) && !this.stop.signal.aborted) this.tally.failed('reading', result.reason);
       return [];
     });
   }
@@ -220,6 +222,9 @@ export class SoakRun {
   private lookForProblems({ exitCode, signalCode }: ChildProcess): void {
     const { cluster, problems } = this;
     problems.push(...this.tally.violations);
+    for (const { text, fromMs, toMs } of this.strikes)
+      if (Math.min(toMs, Date.now()) - fromMs > RECOVERY_LIMIT_MS)
+        problems.push(`no recovery within ${RECOVERY_LIMIT_MS} ms of: ${text}`);
     if ((signalCode ?? exitCode) !== null)
       problems.push(`the client ended by itself with ${signalCode ?? exitCode}; see clients.log`);
     for (const { id, code, signal } of cluster.takeUnaskedEnds())
@@ -231,13 +236,13 @@ export class SoakRun {
   }
 
   private writeReport(state: string): string {
-    const { minutes, warmUpMinutes, out } = this.plan;
+    const { name, minutes, warmUpMinutes, out } = this.plan;
     const report = [
-      `Soak: ${state}, at minute ${this.minute.toFixed(1)} of ${minutes}`,
+      `Soak of ${name}: ${state}, at minute ${this.minute.toFixed(1)} of ${minutes}`,
       ...[...new Set(this.problems)].map((problem) => `  ${problem}`),
       `\n${describeSamples(this.samples, warmUpMinutes)}`,
-      `\nKills (${SPARED} is spared)`,
-      ...this.kills,
+      '\nFaults',
+      ...this.strikes.map(({ minute, text }) => `  minute ${minute.toFixed(1)}: ${text}`),
     ].join('\n');
     writeFileSync(join(out, 'report.txt'), `${report}\n`);
     return report;
