@@ -9,7 +9,7 @@ import { INDEX, isPage, routeOf } from '../../../../tools/site/pages.js';
 import { launchChromium } from '../../../support/launch-chromium.js';
 import { scratchDirectory } from '../../../support/scratch.js';
 import { readSource, ROOT } from '../../rules/source-files.js';
-import { FILES } from '../documents.js';
+import { CODE_COLUMNS_MAX, FILES } from '../documents.js';
 
 const BASE = '/manual/';
 const BUILD_TIMEOUT_MS = 600_000;
@@ -172,6 +172,20 @@ describe('the site of the manual', { tags: ['chromium'] }, () => {
     await expectAt(page, route);
     await page.goBack();
     await expect.poll(() => page.locator('h1').textContent()).toContain('Error codes');
+  });
+
+  it('fits the longest line that an example may have, and any output, on a desktop', async () => {
+    const page = await open('guide/configuration/validation.html');
+    // Takes the room of a scroll bar, which this browser hides.
+    await page.addStyleTag({ content: 'body { padding-right: 17px }' });
+    await page.evaluate(
+      `for (const line of document.querySelectorAll('pre .line')) line.textContent = 'm'.repeat(${CODE_COLUMNS_MAX})`,
+    );
+    for (const width of [1280, 1366, 1440, 1920]) {
+      await page.setViewportSize({ width, height: 900 });
+      const overflows = `[...document.querySelectorAll('pre')].map((block) => block.scrollWidth - block.clientWidth)`;
+      expect(new Set(await page.evaluate<number[]>(overflows)), `${width}px`).toEqual(new Set([0]));
+    }
   });
 
   it('switches to dark mode, and remembers it', async () => {
