@@ -1,4 +1,4 @@
-/** The CLI's exit codes. They are stable, because scripts depend on them (docs/reference/cli.md). */
+/** The CLI's exit codes. They are stable, because scripts depend on them (docs/reference/commands.md). */
 export const EXIT_CODE = {
   ok: 0,
   /** Anything that has no number of its own. */

@@ -13,7 +13,7 @@ import { identityTable, LOAD_LIMITS } from './generated/overload.js';
 
 /** The sections of each page, by the name in their marker. */
 const PAGES: Readonly<Record<string, () => Record<string, string>>> = {
-  'docs/reference/commands.md': () => ({ commands: commandReference() }),
+  'docs/reference/commands.md': () => commandReference(readSource('docs/reference/commands.md')),
   'docs/reference/node-settings.md': () => ({ settings: settingsReference() }),
   'docs/reference/limits.md': () => ({
     first: limitTable(FIRST_LIMITS, ['Question', 'Limit', 'Beyond it']),

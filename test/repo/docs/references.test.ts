@@ -51,6 +51,6 @@ describe('the reference checks', () => {
     ['FAILURE-MODES 1, 999; decision 999; decision 1', danglingCitations, ['FAILURE-MODES 1, 999', 'decision 999']],
     ['docs/gone.md, NOTES §2, PLANS.md, README.md', danglingCitations, ['docs/gone.md', 'NOTES', 'PLANS']],
   ])('find what is broken in %s', (text, check, expected) => {
-    expect(check({ path: 'docs/reference/cli.md', text })).toEqual(expected);
+    expect(check({ path: 'docs/reference/commands.md', text })).toEqual(expected);
   });
 });

@@ -3,28 +3,6 @@ import { processOutput } from '../../../../apps/cli/src/output/output.js';
 import { createProgram } from '../../../../apps/cli/src/program.js';
 import { code, table } from './markdown.js';
 
-/** The headings of docs/reference/cli.md that say more about a command. */
-const RULES: Readonly<Record<string, string>> = {
-  up: 'up',
-  init: 'init-and-cert',
-  node: 'node',
-  lock: 'lock',
-  unlock: 'unlock',
-  partitions: 'partitions-and-jobs',
-  jobs: 'partitions-and-jobs',
-  once: 'once',
-  config: 'config',
-  'config set': '--wait---if-accepted-and---rollout',
-  'config status': 'config-status',
-  'config undo': 'config-undo',
-  kv: 'kv',
-  member: 'member-and-transfer-leader',
-  'transfer-leader': 'member-and-transfer-leader',
-  'wait-safe-to-stop': 'wait-safe-to-stop',
-  compact: 'compact',
-  cert: 'init-and-cert',
-};
-
 /** JSON, a quotation, or a word with a flag, a variable, a URL or a character that Markdown or Vue would interpret. */
 const LITERAL = /\{[^}]*\}|"([^"]+)"|(?<=^|[\s(])(?:--\w|[^\s(]*?(?:[<*_@]|:\/\/))\S*?(?=[.,;:)]*(?:\s|$))/g;
 
@@ -79,22 +57,25 @@ const OPENING_FENCE = '```text tested=test/repo/docs/generated.test.ts';
 
 const block = (text: string): string => (text === '' ? '' : [OPENING_FENCE, text, '```'].join('\n'));
 
-function commandSections(command: Command): string[] {
+const withSubcommands = (command: Command): Command[] => [command, ...subcommandsOf(command).flatMap(withSubcommands)];
+
+function helpOf(command: Command): string[] {
   const name = pathOf(command).join(' ');
-  const rules = RULES[name];
   const subcommands = subcommandsOf(command);
   return [
     `${pathOf(command).length === 1 ? '###' : '####'} ${code(name)}`,
-    prose(command.description()) + (rules === undefined ? '' : ` See [the details](cli.md#${rules}).`),
+    prose(command.description()),
     subcommands.length === 0 ? block(`latchkey ${name} ${command.usage().replace(/\n +/g, '\n')}`) : '',
     inputTable(command),
     block(examplesOf(command)),
-    ...subcommands.flatMap(commandSections),
-  ];
+  ].filter((part) => part !== '');
 }
 
-/** Every command that the help shows, under the help's headings. */
-export function commandReference(): string {
+/**
+ * Every command that the help shows, under the help's headings. A marker such as `through-config-set` in the page ends
+ * a section after that command, so that the page can go on with rules that the help leaves out.
+ */
+export function commandReference(page: string): Record<string, string> {
   const program = createProgram(processOutput, false, []);
   const commands = subcommandsOf(program);
   const groups = Array.from(new Set(commands.map((command) => command.helpGroup())), (heading) => ({
@@ -102,15 +83,23 @@ export function commandReference(): string {
     members: commands.filter((command) => command.helpGroup() === heading),
   }));
   const link = (command: Command): string => `[${code(command.name())}](#${command.name()})`;
-  return [
+  const overview = [
     table(
       ['For', 'Commands'],
       groups.map(({ title, members }) => [title, members.map(link).join(', ')]),
     ),
     '## Global options',
     inputTable(program),
-    ...groups.flatMap(({ title, members }) => [`## ${title}`, ...members.flatMap(commandSections)]),
-  ]
-    .filter((part) => part !== '')
-    .join('\n\n');
+  ];
+  const sections: Record<string, string> = { overview: overview.join('\n\n') };
+  const pending: string[] = [];
+  for (const { title, members } of groups) {
+    pending.push(`## ${title}`);
+    for (const command of members.flatMap(withSubcommands)) {
+      pending.push(...helpOf(command));
+      const marker = ['through', ...pathOf(command)].join('-');
+      if (page.includes(`<!-- generated: ${marker} -->`)) sections[marker] = pending.splice(0).join('\n\n');
+    }
+  }
+  return { ...sections, rest: pending.join('\n\n') };
 }

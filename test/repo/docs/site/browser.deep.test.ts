@@ -179,7 +179,7 @@ describe('the site of the manual', { tags: ['chromium'] }, () => {
     // Takes the room of a scroll bar, which this browser hides.
     await page.addStyleTag({ content: 'body { padding-right: 17px }' });
     await page.evaluate(
-      `for (const line of document.querySelectorAll('pre .line')) line.textContent = 'm'.repeat(${CODE_COLUMNS_MAX})`,
+      `for (const line of document.querySelectorAll(':not(.language-text) > pre .line')) line.textContent = 'm'.repeat(${CODE_COLUMNS_MAX})`,
     );
     for (const width of [1280, 1366, 1440, 1920]) {
       await page.setViewportSize({ width, height: 900 });
