@@ -104,7 +104,7 @@ export class Latchkey implements AsyncDisposable {
 
   /**
    * The connected SDK clients, this one included: those of its identity, or all for an administrator.
-   * @throws LatchkeyError UPGRADE_REQUIRED below cluster version 6; a node before 0.3 gives INVALID_ARGUMENT
+   * @throws LatchkeyError UPGRADE_REQUIRED below cluster version 6
    */
   async instances(): Promise<readonly ListedInstance[]> {
     const all: ListedInstance[] = [];

@@ -47,7 +47,7 @@ export type ConfigWarning = {
  * - `OTHER_AUTHOR`: a sync without a source deletes what another author synced.
  * - `OTHER_SOURCE`: another source's key overrides a file's value, or is not taken over.
  * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
- * - `HIDES_EDIT`: a file of the 0.5 CLI would hide a hand edit or a secret of another layer.
+ * - `HIDES_EDIT`: a file would hide a hand edit or a secret of another layer. Only older CLIs get it.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
  * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that is stored.
  */
@@ -64,7 +64,7 @@ export const warned = (warnings: readonly ConfigWarning[] = [], notes: readonly 
 /** What one instance makes of a planned change. */
 export type InstanceVerdict = Pick<InstanceInfo, 'name' | 'host' | 'pid'> & {
   readonly lease: string;
-  /** `unaffected`: its values stay as they are. `validated`: its SDK is older than 0.4, and tells only that the validator passed. */
+  /** `unaffected`: its values stay as they are. `validated`: the validator passed, but it is too slow, or the SDK too old, to tell more. */
   readonly verdict: 'accepted' | 'unaffected' | 'validated' | 'rejected' | 'silent';
   /** Why it rejected the change. */
   readonly reason: string | null;

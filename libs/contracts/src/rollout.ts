@@ -85,7 +85,7 @@ export type ParticipantState = 'asked' | 'accepted' | 'applying' | 'canary';
 export type RolloutStatus = RolloutSummary & {
   /** The responding node's wall clock. */
   readonly nowMs: number;
-  /** What the check has found, and promoted keys that later writes or layers hide. Nodes before 0.4 omit it. */
+  /** What the check has found, and promoted keys that later writes or layers hide. Older nodes omit it. */
   readonly warnings?: readonly ConfigWarning[];
   /** The first of them: those that the roll-out waits for, then the canaries. Empty once it has ended. */
   readonly instances: readonly (InstanceInfo & { readonly lease: string; readonly state: ParticipantState })[];
@@ -100,7 +100,7 @@ export type ReaderStatus = InstanceInfo & {
   readonly state: 'current' | 'behind' | 'rejected' | 'canary';
   /** The cluster's revision when it last accepted the stored settings; 0 while it is starting. */
   readonly revision: number;
-  /** For a current reader, that of the last write to its settings, whenever it started. Nodes before 0.4 omit it. */
+  /** For a current reader, that of the last write to its settings, whenever it started. Older nodes omit it. */
   readonly writeRevision?: number;
   /** For a reader that is behind while its status is polled: for how long its process has not responded. */
   readonly silentMs?: number;

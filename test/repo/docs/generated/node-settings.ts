@@ -85,7 +85,7 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
     LATCHKEY_HISTORY_MEMORY_BYTES: ['Memory for historical values; the rest is read from the store'],
     LATCHKEY_VERIFY_INTERVAL_MS: ['Pause between passes of the store scrub; 0 disables it'],
     LATCHKEY_MAX_CLUSTER_VERSION: [
-      '7 keeps a [rollback](../operate/upgrading.md#roll-back) to 0.4 or 0.5 possible, 6 to 0.3, 5 to 0.2, and 4 to 0.1',
+      'Holds the cluster version back, which keeps a [rollback](../operate/upgrading.md#roll-back) possible',
     ],
     LATCHKEY_LOG_LEVEL: ['Overall or per component: `info,raft=debug`'],
   },
