@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { ERROR_TRAITS, type ErrorCode } from '@latchkey/contracts';
-import * as sdk from '@latchkey/sdk';
 import { errorFromBody } from '../../../apps/sdk/src/errors/latchkey-error.js';
 import { readSource } from '../rules/source-files.js';
 import { readDocuments } from './documents.js';
+import { ERROR_CLASSES as EXPORTED } from './error-classes.js';
 
 /** Thrown as they are, and not the SDK's to export. */
 const FOREIGN = ['Error', 'TypeError', 'SyntaxError', 'ProviderFatalError'];
@@ -13,9 +13,6 @@ const INTERNAL = ['UnsettledEntry'];
 const SOURCE = readDocuments(/^(apps\/sdk|libs\/testing)\/src\/(?!.*(\.test\.ts$|test-support\/)).*\.ts$/)
   .map(({ text }) => text)
   .join('\n');
-const EXPORTED = Object.entries(sdk).flatMap(([name, value]) =>
-  typeof value === 'function' && value.prototype instanceof Error ? [name] : [],
-);
 const SECTION = /^## Errors\n(.*?)^## /ms.exec(readSource('docs/reference/client-behaviour.md'))?.[1] ?? '';
 
 const namesIn = (text: string, pattern: RegExp): string[] =>
@@ -31,6 +28,11 @@ it('exports every error class that the SDK declares, creates or throws', () => {
 it('lists exactly those classes in the reference, and its own in the guide', () => {
   expect(new Set(namesIn(SECTION, /`(\w*Error)`/g))).toEqual(new Set([...EXPORTED, ...FOREIGN]));
   expect(namesIn(readSource('docs/guide/errors.md'), /`(\w+Error)`/g)).toEqual(expect.arrayContaining(EXPORTED));
+});
+
+it('has a troubleshooting entry for each of its own', () => {
+  const entries = namesIn(readSource('docs/operate/troubleshooting/sdk-errors.md'), /^### `(\w+)`$/gm);
+  expect(entries.toSorted()).toEqual(EXPORTED.toSorted());
 });
 
 it("lists each of a node's codes in the row of the class that it becomes", () => {

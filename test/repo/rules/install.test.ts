@@ -20,6 +20,11 @@ const NODE_VERSIONS = ['20.19.0', '22.13.0', '24.11.0'];
 const lockedWith = (isWrong: (locked: Locked) => boolean): string[] =>
   LOCKED.filter(([, locked]) => isWrong(locked)).map(([path]) => path.split('node_modules/').at(-1) ?? path);
 
+it.each(['README.md', 'docs/start/install.md', 'docs/start/tutorial.md'])('%s names those versions of Node', (path) => {
+  const named = readSource(path).match(/\b\d\d\.\d+(?=\+)/g);
+  expect(named?.map((version) => `${version}.0`)).toEqual(NODE_VERSIONS);
+});
+
 describe('`npm ci` warns of no package', () => {
   it.each(NODE_VERSIONS)('that does not support Node %s', (version) => {
     expect(lockedWith(({ engines }) => !satisfies(version, engines?.node ?? '*'))).toEqual([]);
