@@ -10,6 +10,7 @@ import { launchChromium } from '../../../support/launch-chromium.js';
 import { scratchDirectory } from '../../../support/scratch.js';
 import { readSource, ROOT } from '../../rules/source-files.js';
 import { CODE_COLUMNS_MAX, FILES } from '../documents.js';
+import { ERROR_CLASSES } from '../error-classes.js';
 
 const BASE = '/manual/';
 const BUILD_TIMEOUT_MS = 600_000;
@@ -17,6 +18,26 @@ const DESKTOP = { viewport: { width: 1440, height: 900 } };
 const PHONE = { viewport: { width: 390, height: 844 }, isMobile: true, hasTouch: true };
 const ENTRIES = parseIndex(readSource(INDEX));
 const ERRORS = 'operate/troubleshooting/errors.html';
+
+/** What readers type, and the start of the route that has the answer. */
+const ANSWERS: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(
+    ERROR_CLASSES.map((name) => [name, `operate/troubleshooting/sdk-errors.html#${name.toLowerCase()}`]),
+  ),
+  'hardware requirements': 'operate/requirements.html',
+  'firewall ports': 'operate/requirements.html#firewall-ports',
+  'node version': 'start/install.html#nodejs-versions',
+  'getting started': 'start/tutorial.html',
+  sessionTtlMs: 'reference/connections.html#options',
+  k8s: 'operate/kubernetes.html',
+  'load balancer': 'operate/one-postgres.html',
+  'high availability': 'operate/production.html',
+  'lost admin token': 'reference/permissions.html#a-lost-admin-token',
+  'log level': 'operate/monitoring.html#logs',
+  'stuck lock': 'guide/locks/holders.html',
+  'max value size': 'reference/limits.html',
+  'config set': 'reference/commands.html#config-set',
+};
 
 /** Runs in the browser. Returns the links and resources of the given pages that are missing or on another host. */
 const FIND_BROKEN = `async (urls) => {
@@ -150,6 +171,19 @@ describe('the site of the manual', { tags: ['chromium'] }, () => {
     expect(route).toMatch(expected);
     await first.click();
     await expectAt(page, route);
+  });
+
+  it('puts the answer first for common questions, and for each error class of the SDK', async () => {
+    expect(ANSWERS).toHaveProperty('SessionLostError');
+    const page = await open('');
+    const first = (await search(page, 'lock')).first();
+    for (const [query, route] of Object.entries(ANSWERS)) {
+      // Otherwise the previous query's result could pass for this one's.
+      await page.getByRole('searchbox').clear();
+      await first.waitFor({ state: 'detached' });
+      await page.getByRole('searchbox').fill(query);
+      expect.soft((await routeOfLink(first)).slice(0, route.length), query).toBe(route);
+    }
   });
 
   it('leads to each part from the top bar, and to its last page from the sidebar', async () => {
