@@ -1,3 +1,4 @@
+import { isBefore } from '@latchkey/bytes';
 import type { Steps } from '@latchkey/scheduler/steps';
 import type { ReplicatedState } from '../apply/apply-context.js';
 import { MalformedCommandBatch } from '../codec/byte-source.js';
@@ -98,13 +99,4 @@ export class StateRestore {
     checkRows(row.key[0] === SECTIONS.meta, 'the first row is not the meta row');
     this.#builder = new StateBuilder(decodeMeta(row), this.#present.keySpace);
   }
-}
-
-function isBefore(left: Uint8Array, right: Uint8Array): boolean {
-  const shorter = Math.min(left.length, right.length);
-  for (let index = 0; index < shorter; index += 1) {
-    const difference = (left[index] ?? 0) - (right[index] ?? 0);
-    if (difference !== 0) return difference < 0;
-  }
-  return left.length < right.length;
 }

@@ -1,3 +1,4 @@
+import { isBefore } from '@latchkey/bytes';
 import { LogStoreError, type StateRow } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { totalsOf, type RowTotals } from './row-totals.js';
@@ -60,7 +61,7 @@ export class StateRowReader {
       const source = this.sourceOfNext();
       if (source === null) break;
       const { row, checksum } = source.take();
-      if (this.lastKey !== null && Buffer.compare(this.lastKey, row.key) >= 0) {
+      if (this.lastKey !== null && !isBefore(this.lastKey, row.key)) {
         await this.assertMoved(row.key, this.lastKey);
         continue;
       }
@@ -77,7 +78,7 @@ export class StateRowReader {
     const single = this.single.nextKey;
     if (paged === null) return single === null ? null : this.single;
     if (single === null) return this.paged;
-    return Buffer.compare(paged, single) < 0 ? this.paged : this.single;
+    return isBefore(paged, single) ? this.paged : this.single;
   }
 
   /**

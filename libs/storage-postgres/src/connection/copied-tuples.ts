@@ -13,6 +13,9 @@ const END = -1;
  */
 export class CopiedTuples {
   private offset: number;
+  /** Kept, because reading the `buffer` of an array calls into the runtime. */
+  private readonly memory: ArrayBufferLike;
+  private readonly numbers: DataView;
 
   /** @param table used in error messages */
   constructor(
@@ -20,6 +23,8 @@ export class CopiedTuples {
     private readonly table: string,
   ) {
     if (!bytes.subarray(0, SIGNATURE.length).equals(SIGNATURE)) throw this.malformed('invalid COPY header');
+    this.memory = bytes.buffer;
+    this.numbers = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.offset = SIGNATURE.length + FLAGS_BYTES;
     const extensionBytes = this.readLength();
     this.offset += extensionBytes;
@@ -28,7 +33,7 @@ export class CopiedTuples {
   /** Advances to the first field of the next tuple. Returns false after the last tuple. */
   next(fieldCount: number): boolean {
     this.need(COUNT_BYTES);
-    const count = this.bytes.readInt16BE(this.offset);
+    const count = this.numbers.getInt16(this.offset);
     this.offset += COUNT_BYTES;
     if (count === END) return false;
     if (count !== fieldCount) throw this.malformed(`${count} fields instead of ${fieldCount}`);
@@ -36,18 +41,24 @@ export class CopiedTuples {
   }
 
   readBytes(): Buffer {
+    const { byteOffset, length } = this.readPlainBytes();
+    return Buffer.from(this.memory, byteOffset, length);
+  }
+
+  /** As `readBytes`, at a fraction of the cost of a Buffer. */
+  readPlainBytes(): Uint8Array {
     const byteLength = this.readLength();
     this.need(byteLength);
     const start = this.offset;
     this.offset += byteLength;
-    return this.bytes.subarray(start, this.offset);
+    return new Uint8Array(this.memory, this.bytes.byteOffset + start, byteLength);
   }
 
   /** Reads a bigint, which must be a non-negative safe integer. */
   readBigint(): number {
     if (this.readLength() !== BIGINT_BYTES) throw this.malformed('invalid integer length');
     this.need(BIGINT_BYTES);
-    const value = this.bytes.readInt32BE(this.offset) * 2 ** 32 + this.bytes.readUInt32BE(this.offset + NUMBER_BYTES);
+    const value = this.numbers.getInt32(this.offset) * 2 ** 32 + this.numbers.getUint32(this.offset + NUMBER_BYTES);
     if (!Number.isSafeInteger(value) || value < 0) throw this.malformed(`the number ${value}`);
     this.offset += BIGINT_BYTES;
     return value;
@@ -77,7 +88,7 @@ export class CopiedTuples {
 
   private readNumber(): number {
     this.need(NUMBER_BYTES);
-    const value = this.bytes.readInt32BE(this.offset);
+    const value = this.numbers.getInt32(this.offset);
     this.offset += NUMBER_BYTES;
     return value;
   }

@@ -21,17 +21,17 @@ export function withTimeout(query: QueryConfig<unknown[]>, timeoutMs: number): Q
  * @param expectedBytes the initial buffer size; the buffer grows if needed
  * @throws any error of the client
  */
-export function copyOut(client: ClientBase, query: string, expectedBytes: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    client.query(
-      new CopyOut(query, expectedBytes, (error, bytes) =>
-        error === null ? resolve(bytes ?? Buffer.alloc(0)) : reject(error),
-      ),
+export async function copyOut(client: ClientBase, query: string, expectedBytes: number): Promise<Buffer> {
+  const finished = await new Promise<CopyOut>((resolve, reject) => {
+    const copy: CopyOut = new CopyOut(query, expectedBytes, (error) =>
+      error === null ? resolve(copy) : reject(error),
     );
+    client.query(copy);
   });
+  return finished.takeBytes();
 }
 
-/** Only node-postgres uses the public members, and it dictates their names. */
+/** node-postgres dictates the names of the public members, except `takeBytes`. */
 class CopyOut implements Submittable {
   private bytes: Buffer;
   private byteLength = 0;
@@ -40,7 +40,7 @@ class CopyOut implements Submittable {
     private readonly query: string,
     expectedBytes: number,
     /** node-postgres wraps this callback to clear its query timer, and replaces it after a timeout. */
-    public callback: (error: Error | null, bytes?: Buffer) => void,
+    public callback: (error: Error | null) => void,
   ) {
     this.bytes = Buffer.allocUnsafeSlow(expectedBytes);
   }
@@ -62,11 +62,21 @@ class CopyOut implements Submittable {
   }
 
   handleReadyForQuery(): void {
-    this.callback(null, this.bytes.subarray(0, this.byteLength));
+    this.callback(null);
   }
 
   handleError(error: Error): void {
     this.callback(error);
+  }
+
+  /**
+   * V8 allocates the wrapper of `callback` in the old generation, so this object and its promise last until a full
+   * collection. If either kept the bytes, every 64 MiB of them would cause one.
+   */
+  takeBytes(): Buffer {
+    const bytes = this.bytes.subarray(0, this.byteLength);
+    this.bytes = Buffer.alloc(0);
+    return bytes;
   }
 
   private growTo(byteLength: number): void {

@@ -19,6 +19,8 @@ export type StoredState = {
 
 /** A page of rows is about this large, so that a long log needs little memory besides its entries. */
 const PAGE_BYTES = 4 * 1024 * 1024;
+/** Leaves room for larger rows, because a page that outgrows its buffer is copied into one of twice the size. */
+const PAGE_FILL = 0.875;
 const MIN_PAGE_ROWS = 8;
 const MAX_PAGE_ROWS = 5_000;
 const FIRST_PAGE_ROWS = 64;
@@ -167,7 +169,7 @@ async function readLog(client: ClientBase, { base, cut }: CheckpointRecord, entr
       tail = { lastIndex: row.lastIndex, checksum: row.checksum };
     }
     if (rowCount < pageRows) return tail;
-    const fitting = Math.floor((PAGE_BYTES * rowCount) / copied.length);
+    const fitting = Math.floor((PAGE_FILL * PAGE_BYTES * rowCount) / copied.length);
     pageRows = Math.min(MAX_PAGE_ROWS, Math.max(MIN_PAGE_ROWS, fitting));
   }
 }
