@@ -15,6 +15,13 @@ const TRIGGER_BYTES = 65 * 1024 * 1024;
 /** The first collection finds the sparse pages, and the second empties them. */
 const COLLECTIONS = 2;
 const COLLECTION_MS = 2_000;
+/** During a load, a heap may grow to five times its size between collections, within this share of its limit. */
+const LOADING_GROWTH_PERCENT = 400;
+const LOADING_SHARE_OF_LIMIT = 0.25;
+/** The usual growth may be as large. */
+const MIN_LOADING_GROWTH_PERCENT = 100;
+/** A node without a quorum never gets ready. */
+const MAX_LOAD_MS = 300_000;
 const LOAD_CHECK_INTERVAL_MS = 200;
 const BUSY_UTILIZATION = 0.5;
 
@@ -26,6 +33,11 @@ const NEWEST_TESTED_NODE_VERSION = 26;
 const listedFlags: string | null =
   NODE_VERSION > NEWEST_TESTED_NODE_VERSION ? String(spawnSync(process.execPath, ['--v8-options']).stdout) : null;
 const keptTicks: object[] = [];
+const isGrowthChosen: boolean = process.execArgv.some((flag) => /^--heap.growing.percent\b/.test(flag));
+/** The growth of the heap outside of a load. 0 leaves it to V8. */
+let usualGrowthPercent = 0;
+const loads = new Set<Promise<unknown>>();
+const containerBytes: number = process.constrainedMemory() || Infinity;
 
 export type StartedNode = { readonly isReady: boolean };
 
@@ -33,9 +45,31 @@ export type StartedNode = { readonly isReady: boolean };
 export async function startTuned(start: () => Promise<StartedNode>): Promise<void> {
   // A collection that finds no tick object frees their hidden class, and `nextTick` is several times slower from then on.
   process.nextTick(() => keptTicks.push(executionAsyncResource()));
-  const node = await startInSmallHeap(start);
+  const starting = startInSmallHeap(start);
+  growHeapDuring(starting.then(untilReady), RESTORING_HEAP_BYTES);
+  const node = await starting;
   restrainHeap();
   compileEarly(node);
+}
+
+/**
+ * Nearly all that a load allocates stays alive, so a full collection would mark it and free little.
+ * @param minBytes nothing changes until the heap and its buffers have reached this size
+ */
+export function growHeapDuring(load: Promise<unknown>, minBytes = 0): void {
+  const timer = setInterval(() => {
+    if (!isGrowthChosen && loadedBytes() >= minBytes) loads.add(load);
+    if (loads.has(load)) setGrowth();
+  }, START_CHECK_INTERVAL_MS).unref();
+  const end = async (): Promise<number> => {
+    clearInterval(timer);
+    if (!loads.delete(load)) return 0;
+    setGrowth();
+    // Only a collection lowers the heap's limit again. Clients that have waited for the load come first.
+    await setTimeout(COLLECTION_MS, null, { ref: false });
+    return new ArrayBuffer(TRIGGER_BYTES).byteLength;
+  };
+  void load.then(end, end);
 }
 
 /**
@@ -62,12 +96,16 @@ function startInSmallHeap(start: () => Promise<StartedNode>): Promise<StartedNod
     setFlag('optimize-for-size', false);
   };
   const timer = setInterval(() => {
-    // The log is loaded first, into buffers.
-    const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
-    if (heapBytes + bufferBytes >= RESTORING_HEAP_BYTES) end();
+    if (loadedBytes() >= RESTORING_HEAP_BYTES) end();
   }, START_CHECK_INTERVAL_MS).unref();
   setFlag('optimize-for-size', true);
   return start().finally(end);
+}
+
+/** A node with peers loads its checkpoint after its start, and every node replays its log then. */
+async function untilReady(node: StartedNode): Promise<void> {
+  for (let waitedMs = 0; !node.isReady && waitedMs < MAX_LOAD_MS; waitedMs += START_CHECK_INTERVAL_MS)
+    await setTimeout(START_CHECK_INTERVAL_MS, null, { ref: false });
 }
 
 /**
@@ -75,11 +113,13 @@ function startInSmallHeap(start: () => Promise<StartedNode>): Promise<StartedNod
  * A small heap may grow more than a large one, because it would otherwise be collected all the time.
  */
 function restrainHeap(): void {
-  if (process.execArgv.some((flag) => /^--heap.growing.percent\b/.test(flag))) return;
-  setFlag('heap-growing-percent', 50);
+  if (isGrowthChosen) return;
+  usualGrowthPercent = 50;
+  setGrowth();
   const timer = setInterval(() => {
     if (!isHeapLarge()) return;
-    setFlag('heap-growing-percent', 25);
+    usualGrowthPercent = 25;
+    setGrowth();
     clearInterval(timer);
   }, CHECK_INTERVAL_MS).unref();
 }
@@ -101,6 +141,21 @@ function compileEarly(node: StartedNode): void {
     setFlag('invocation-count-for-maglev', isQuiet ? 20 : 400);
     setFlag('minimum-invocations-after-ic-update', isQuiet ? 10 : 500);
   }, LOAD_CHECK_INTERVAL_MS).unref();
+}
+
+function setGrowth(): void {
+  const { used_heap_size: usedBytes, heap_size_limit: limitBytes } = getHeapStatistics();
+  const roomPercent = Math.floor(
+    100 * ((LOADING_SHARE_OF_LIMIT * Math.min(limitBytes, containerBytes)) / usedBytes - 1),
+  );
+  const isLoose = loads.size > 0 && roomPercent >= MIN_LOADING_GROWTH_PERCENT;
+  setFlag('heap-growing-percent', isLoose ? Math.min(roomPercent, LOADING_GROWTH_PERCENT) : usualGrowthPercent);
+}
+
+/** The log is loaded first, into buffers. */
+function loadedBytes(): number {
+  const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+  return heapBytes + bufferBytes;
 }
 
 function isHeapLarge(): boolean {

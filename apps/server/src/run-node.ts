@@ -1,6 +1,6 @@
 import type { ClusterNode, Loggers, PartLogger } from '@latchkey/node-service';
 import { HistoryLostError, LogStoreError } from '@latchkey/replica';
-import { shrinkHeap, type StartedNode } from './heap-growth.js';
+import { growHeapDuring, shrinkHeap, type StartedNode } from './heap-growth.js';
 import { createLoggers } from './logging/part-logger.js';
 import { startNode, type NodeEnd, type RunningNode } from './node-process.js';
 import { readSettings } from './settings/read-settings.js';
@@ -117,7 +117,14 @@ async function startWithStandbys(
 ): Promise<Started> {
   const { StandbyProcess } = await import('./standby/standby-process.js');
   const onStopped = (): void => void shrinkHeap();
-  return StandbyProcess.start({ settings, loggers, onFailed, onStarted: shrinkHeapAtRest, onStopped });
+  return StandbyProcess.start({
+    settings,
+    loggers,
+    onFailed,
+    onLoading: growHeapDuring,
+    onStarted: shrinkHeapAtRest,
+    onStopped,
+  });
 }
 
 function shrinkHeapAtRest(node: ClusterNode): void {

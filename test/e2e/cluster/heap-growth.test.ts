@@ -88,6 +88,51 @@ for (const { name, node, tags } of NODES) {
       expect(Number(limit) / Number(size)).toBeCloseTo(factor, 1);
     });
 
+    it.each([
+      { heap: 'with room', flags: [], factors: [5, 1.5, 5, 1.5] },
+      { heap: 'near its limit', flags: ['--max-old-space-size=512'], factors: [1.5, 1.5, 1.5, 1.5] },
+      { heap: 'that the user has tuned', flags: ['--heap-growing-percent=100'], factors: [2, 2, 2, 2] },
+    ])('grows a heap $heap by $factors: until ready, then, in a failing takeover, then', async ({ flags, factors }) => {
+      const script = `
+        process.constrainedMemory = () => 0;
+        const measure = async () => { await sleep(250); gc(); gc(); };
+        node.isReady = false;
+        await start();
+        globalThis.data = blocks(100);
+        await measure();
+        node.isReady = true;
+        await measure();
+        let fail;
+        (await load()).growHeapDuring(new Promise((_, reject) => (fail = reject)));
+        await measure();
+        fail();
+        await measure()`;
+      const tracing = ['--expose-gc', '--trace-gc', '--trace-gc-verbose', '--max-semi-space-size=1'];
+      const trace = await outputOf(node, script, [...tracing, ...flags]);
+      // Node 20 prints the limit before its collection and Node 24 after it, so read it between two.
+      const found = trace
+        .split(/Mark-Compact.* testing/)
+        .filter((_, index) => index % 2 === 1)
+        .map((part) => {
+          const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(part) ?? [];
+          return Number(limit) / Number(size);
+        });
+      expect(found).toEqual(factors.map((factor) => expect.closeTo(factor, 1)));
+    });
+
+    it('collects the garbage of a load afterwards', async () => {
+      const script = `
+        await start();
+        globalThis.data = {};
+        const collected = new Promise((resolve) => (globalThis.registry = new FinalizationRegistry(resolve)));
+        registry.register(data, 'collected');
+        gc();
+        data = null;
+        (await load()).growHeapDuring(sleep(250));
+        console.log(await collected)`;
+      expect(await outputOf(node, script, ['--expose-gc'])).toBe('collected');
+    });
+
     it('lets a large heap grow by a quarter, and does not compact it during a rest', async () => {
       const script = `
         await start();

@@ -12,6 +12,7 @@ export type CandidateParts = {
   readonly loggers: Loggers;
   readonly copies: CopyGuard;
   readonly onFailed: (error: unknown) => void;
+  readonly onLoading?: (load: Promise<unknown>) => void;
   readonly onStarted: (node: ClusterNode) => void;
   readonly onStopped: () => void;
 };
@@ -34,9 +35,12 @@ export class Candidate implements CandidateNode {
 
   start(): Promise<void> {
     const { id, copies } = this.parts;
-    return (this.starting ??= this.load().catch(async (error: unknown) => {
+    if (this.starting !== null) return this.starting;
+    this.starting = this.load().catch(async (error: unknown) => {
       throw await copies.explain(id, error);
-    }));
+    });
+    this.parts.onLoading?.(this.starting);
+    return this.starting;
   }
 
   async stop(): Promise<void> {

@@ -22,6 +22,8 @@ export type StandbyProcessParts = {
   readonly loggers: Loggers;
   /** Called when waiting cannot cure an error. The process should exit. */
   readonly onFailed: (error: unknown) => void;
+  /** Called when a takeover begins to load the store. */
+  readonly onLoading?: (load: Promise<unknown>) => void;
   /** Called after each takeover. */
   readonly onStarted: (node: ClusterNode) => void;
   /** Called when a node has stopped, so that its state is garbage. */
