@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { Agent, get, type IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { callNode, leaseOf, queueLength, type HttpCall } from '../../test-support/http-call.js';
@@ -31,6 +32,38 @@ function packed(path: string, body: object): Buffer {
   const head = [`POST ${path} HTTP/1.1`, 'Host: node', 'Content-Encoding: gzip', `Content-Length: ${bytes.length}`];
   return Buffer.concat([Buffer.from(`${head.join('\r\n')}\r\n\r\n`), bytes]);
 }
+
+/** A connection that has had a response, so that its next request may be gathered. */
+async function used(): Promise<Socket> {
+  const socket = await connected();
+  socket.write('GET /healthz HTTP/1.1\r\nHost: node\r\n\r\n');
+  await once(socket, 'data');
+  return socket;
+}
+
+/** The node runs in this process, so it reads them all in one turn. */
+async function sendTogether(requests: readonly string[]): Promise<string[]> {
+  const sockets = await Promise.all(requests.map(used));
+  for (const [at, request] of requests.entries()) sockets[at]?.write(request);
+  return Promise.all(sockets.map((socket) => text(socket)));
+}
+
+const put = (key: string, body: string, connection = 'close'): string =>
+  `PUT /v1/kv/${key} HTTP/1.1\r\nHost: node\r\nConnection: ${connection}\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+
+describe('requests that arrive in one turn', () => {
+  it('succeed or fail each by its own body', async () => {
+    const bodies = ['{"value":"a"}', '{', '', '{"value":"b"}', `{"value":"${'c'.repeat(100_000)}"}`];
+    const responses = await sendTogether(bodies.map((body, at) => put(`together-${at}`, body)));
+    expect(responses.map((response) => response.split(' ')[1])).toEqual(['200', '400', '400', '200', '200']);
+    expect((await call('GET', '/v1/kv/together-3')).body['value']).toBe('b');
+  });
+
+  it('get no refusal for malformed bytes that follow them, because they may be executed', async () => {
+    const request = `${put('followed', '{"value":"a"}', 'keep-alive')}junk\r\n`;
+    expect(await sendTogether([request, request, request])).toEqual(['', '', '']);
+  });
+});
 
 describe('a connection', () => {
   it('that ends while the body of an acquire is unpacked leaves nobody in the queue', async () => {

@@ -10,6 +10,7 @@ import { paceUpgrades } from '../paced-connections.js';
 import { UploadLimit } from '../uploads/upload-limit.js';
 import { toOriginForm } from './absolute-form.js';
 import { ErrorFilter, sendError } from './error.filter.js';
+import { GatheredRequests } from './gathered-requests.js';
 import { ConnectionLimit } from './limits/connection-limit.js';
 import { IncompleteRequests } from './limits/incomplete-requests.js';
 import { canonicalUrl } from './name-routing.js';
@@ -37,6 +38,7 @@ export class HttpGate {
   attach(fastify: Pick<FastifyInstance, 'server' | 'routing'>): void {
     const { server } = fastify;
     const incomplete = new IncompleteRequests(server);
+    const gathered = new GatheredRequests();
     this.connections.attach(server);
     this.admission.attach(server);
     const enter = (request: IncomingMessage, response: ServerResponse): void => {
@@ -54,7 +56,10 @@ export class HttpGate {
         allowOrigins === null
           ? enter(request, response)
           : allowOrigins(request, response, () => enter(request, response));
-      this.unread.follow(response, () => eventLoopScheduler.admit(REQUEST_COST_MS, begin));
+      this.unread.follow(response, () => {
+        incomplete.expect(response);
+        gathered.add(request.socket, () => eventLoopScheduler.admit(REQUEST_COST_MS, begin));
+      });
     });
     server.on('checkContinue', (request, response) => {
       if (!isTooLarge(request)) response.writeContinue();

@@ -80,7 +80,8 @@ function releaseWhenHandled(upload: BodyUpload, response: ServerResponse): void 
 /** @throws WireError, SyntaxError */
 async function jsonOf(request: IncomingMessage, upload: BodyUpload | undefined): Promise<unknown> {
   const { 'content-type': type = '', 'content-encoding': encoding = '' } = request.headers;
-  const sent = await receive(request, upload);
+  const isAtHand = upload === undefined && request.complete && request.readable && request.readableLength > 0;
+  const sent: Buffer = isAtHand ? request.read(request.readableLength) : await receive(request, upload);
   const bytes = /^(identity)?$/i.test(encoding) ? sent : await decompress(sent, encoding.toLowerCase(), upload);
   const text = decode(bytes, CHARSET.exec(type)?.[1]?.toLowerCase() ?? 'utf-8');
   if (text.length >= MIN_SCANNED_CHARACTERS) return eventLoopScheduler.run(largeBodySteps(text));

@@ -38,10 +38,16 @@ export class IncompleteRequests {
     server.on('clientError', (error, socket) => this.close(socket, this.refusalOf(error)));
   }
 
+  /** Call it if `follow` may come later: an error in the bytes after the request must not pass for its response. */
+  expect(response: ServerResponse): void {
+    this.responses.set(response.req.socket, response);
+  }
+
   /** Watches the request until its body has arrived. A complete request may wait for a lock for as long as it likes. */
   follow(request: IncomingMessage, response: ServerResponse): void {
     const { socket, headers } = request;
-    this.responses.set(socket, response);
+    this.expect(response);
+    if (request.complete) return;
     if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) return;
     let { bytesRead } = socket;
     let idleChecks = 0;
