@@ -116,9 +116,11 @@ export interface Replica<Outcome> {
   /**
    * Resolves when this node's applied state contains everything that was acknowledged anywhere before the call
    * (ReadIndex, Raft thesis §6.4). Callers that wait at the same time share one round.
+   * With `canWait`, it starts in the next turn that has another cause. An idle follower then sends it with its response to
+   * a heartbeat.
    * @throws ReplicaError NO_LEADER, SHUTTING_DOWN
    */
-  readBarrier(): Promise<LogIndex>;
+  readBarrier(options?: { readonly canWait?: boolean }): Promise<LogIndex>;
   /**
    * Resolves when a majority has confirmed, after the call, that this node leads. For leader tasks.
    * @throws ReplicaError NO_LEADER when it does not (any more)

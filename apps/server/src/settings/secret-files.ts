@@ -1,12 +1,14 @@
 import type { KeyObject } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { readEncryptionKeys } from './encryption-keys.js';
 import { SECRET_VARIABLES } from './environment.js';
 import { SettingsError } from './settings-error.js';
 
 const KEYS_VARIABLE = 'LATCHKEY_ENCRYPTION_KEYS_FILE';
 const MIN_INTERVAL_MS = 50;
+/** A file that looks unchanged is still read this often, because a file system's times may be coarse or cached. */
+const REREAD_INTERVAL_MS = 10_000;
 
 type SecretFile = { readonly variable: string; readonly path: string };
 
@@ -14,6 +16,8 @@ type SecretFile = { readonly variable: string; readonly path: string };
 export class SecretFiles {
   readonly #files: readonly SecretFile[];
   readonly #keys: ReadonlyMap<string, KeyObject>;
+  /** The last read of each file that found no problem. */
+  readonly #goodReads = new Map<string, { readonly version: string; readonly atMs: number }>();
   #found: readonly string[] = [];
   #nextCheckMs = 0;
 
@@ -41,17 +45,26 @@ export class SecretFiles {
 
   async #problemsOf({ variable, path }: SecretFile): Promise<string[]> {
     try {
+      const { ino, size, ctimeMs } = await stat(path);
+      const read = { version: `${ino}:${size}:${ctimeMs}`, atMs: performance.now() };
+      const good = this.#goodReads.get(variable);
+      if (good?.version === read.version && read.atMs < good.atMs + REREAD_INTERVAL_MS) return [];
       const text = await readFile(path, 'utf8');
-      if (variable !== KEYS_VARIABLE) return [];
-      const { encryptionKeys: present } = readEncryptionKeys(text.trim(), path);
-      return [...this.#keys]
-        .filter(([id, key]) => present?.get(id)?.equals(key) !== true)
-        .map(([id]) => `${path} no longer holds the encryption key "${id}", which the node loses at its next restart`);
+      const problems = variable === KEYS_VARIABLE ? this.#lostKeys(text, path) : [];
+      if (problems.length === 0) this.#goodReads.set(variable, read);
+      return problems;
     } catch (error) {
       if (error instanceof SettingsError) return [`it could not restart: ${error.message}`];
       const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
       const loss = variable === KEYS_VARIABLE ? ', and has its encryption keys only in memory' : '';
       return [`it cannot read ${variable} ${path} (${code}), so it could not restart${loss}`];
     }
+  }
+
+  #lostKeys(text: string, path: string): string[] {
+    const { encryptionKeys: present } = readEncryptionKeys(text.trim(), path);
+    return [...this.#keys]
+      .filter(([id, key]) => present?.get(id)?.equals(key) !== true)
+      .map(([id]) => `${path} no longer holds the encryption key "${id}", which the node loses at its next restart`);
   }
 }

@@ -66,7 +66,8 @@ export class FollowerCheck {
     if (follows) this.waitedMs += TICK_MS;
     if (this.isWaiting || (this.waitedMs === 0 && !this.isBehind)) return;
     this.isWaiting = true;
-    replica.readBarrier().then(
+    // Only a routine check waits for a heartbeat, which saves both nodes a wake-up.
+    replica.readBarrier({ canWait: follows && this.waitedMs === TICK_MS }).then(
       () => this.ended(true),
       // A node that is too busy to try is not behind.
       (error: unknown) => this.ended(error instanceof ReplicaError && error.code === 'OVERLOADED' && !this.isBehind),

@@ -15,3 +15,14 @@ it('has no timer left once it is closed, and sets no new one', () => {
   expect(vi.getTimerCount()).toBe(0);
   expect(callback).toHaveBeenCalledOnce();
 });
+
+it('waits for the fraction of a millisecond that Node would drop', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const callback = vi.fn();
+  new SystemClock().setTimer(149.6, callback);
+  vi.advanceTimersByTime(149);
+  expect(callback).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(1);
+  expect(callback).toHaveBeenCalledOnce();
+});

@@ -19,10 +19,11 @@ export class SystemClock implements Clock {
 
   setTimer(delayMs: number, callback: () => void): Timer {
     if (this.#isClosed) return { cancel: () => undefined };
+    // Node drops a fraction. The timer would fire before its deadline, and need a second wake-up for the rest.
     const timer = setTimeout(() => {
       this.#timers.delete(timer);
       callback();
-    }, delayMs);
+    }, Math.ceil(delayMs));
     this.#timers.add(timer);
     return {
       cancel: () => {

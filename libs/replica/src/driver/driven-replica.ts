@@ -55,10 +55,10 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
     this.driver.turns.atNext(action);
   }
 
-  readBarrier(): Promise<LogIndex> {
+  readBarrier(options?: { readonly canWait?: boolean }): Promise<LogIndex> {
     const refusal = this.refusalWhenNotRunning();
     if (refusal !== null) return Promise.reject(refusal);
-    this.driver.schedule();
+    if (options?.canWait !== true) this.driver.schedule();
     const deadlineMs = this.options.clock.nowMs() + this.options.readTimeoutMs;
     return new Promise((resolve, reject) => {
       const resolveOnceApplied = (readIndex: LogIndex): void =>

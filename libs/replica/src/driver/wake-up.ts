@@ -3,11 +3,12 @@ import type { Clock, Timer } from '../ports/clock.js';
 
 /**
  * The driver's single timer. Deadlines mostly move later (each heartbeat postpones the election timeout), so an armed
- * timer is left to fire early instead of being rearmed. The callback checks which deadlines have passed.
+ * timer is left to fire early instead of being rearmed. It then waits for the rest, without a turn of the driver.
  */
 export class WakeUp {
   private timer: Timer | null = null;
   private armedForMs = Infinity;
+  private dueMs = Infinity;
 
   constructor(
     private readonly clock: Clock,
@@ -15,6 +16,7 @@ export class WakeUp {
   ) {}
 
   armFor(dueMs: number): void {
+    this.dueMs = dueMs;
     if (dueMs >= this.armedForMs) return;
     this.timer?.cancel();
     this.armedForMs = dueMs;
@@ -22,7 +24,8 @@ export class WakeUp {
     this.timer = this.clock.setTimer(delayMs, () => {
       this.timer = null;
       this.armedForMs = Infinity;
-      this.wake();
+      if (this.clock.nowMs() < this.dueMs) this.armFor(this.dueMs);
+      else this.wake();
     });
   }
 
