@@ -17,9 +17,10 @@ async function outputOf(run: PageRun, script: string): Promise<string> {
 async function refusesAFrozenImporter(run: PageRun): Promise<void> {
   const query = (sql: string): Promise<string> => outputOf(run, `psql "$DATABASE_URL" -Atc '${sql}'`);
   const [{ pid, lease }] = JSON.parse(await outputOf(run, 'latchkey instances importer --json')).instances;
+  // Read first, because a newcomer may get the tenant that has failed even before the freeze.
+  const fence = await query('SELECT max(token) FROM latchkey_fence');
   const successor = run.shell('exec node importer.mjs');
   await outputOf(run, `until latchkey partitions | grep -E 'tenants +2 '; do sleep 0.2; done`);
-  const fence = await query('SELECT max(token) FROM latchkey_fence');
 
   process.kill(pid, 'SIGSTOP');
   try {
