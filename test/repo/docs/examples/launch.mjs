@@ -7,7 +7,7 @@ const [file, stay] = process.argv.slice(2);
 const source = readFileSync(file, 'utf8');
 const endpoints = process.env.LATCHKEY_ENDPOINTS.split(',');
 const token = process.env.LATCHKEY_TOKEN;
-const borrows = (name) => new RegExp(`(?<![\\w.@/])${name}\\.`).test(source) && !source.includes(`const ${name} =`);
+const borrows = (name) => new RegExp(`(?<![\\w.@/])${name}\\s*\\.`).test(source) && !source.includes(`const ${name} =`);
 const closers = [];
 
 // The names of the prelude in compile-samples.ts.
