@@ -40,7 +40,6 @@ describe('simulated clusters', () => {
 
 // Each mutant reverts a fix, and also has a direct test. Drop a seed when a change of timing keeps it from reaching its bug.
 it.for([
-  ['first-start-with-a-majority', '--seed 911208 --seconds 4 --profile stores'],
   ['first-start-across-a-partition', '--seed 911307 --seconds 4 --profile stores'],
 ] as const)(
   'the seed that found %s fails with that mutant, and passes without',
