@@ -12,6 +12,7 @@ import { partitionsCommand } from './partitions/partitions-command.js';
 import { BARE_MEMBER_COMMAND, serveBareMember, type BareMemberPlace } from './peers/bare/bare-member.js';
 import { soakCommand } from './soak/soak-command.js';
 import { standbyCommand } from './standby/standby-command.js';
+import { startCommand } from './start/start-command.js';
 import { syncCommand } from './sync/sync-command.js';
 
 const program = new Command('bench')
@@ -31,6 +32,7 @@ program
   .command(`${BARE_MEMBER_COMMAND} <place>`, { hidden: true })
   .action((place: string) => serveBareMember(JSON.parse(place) as BareMemberPlace));
 program.addCommand(buildsCommand());
+program.addCommand(startCommand());
 program.addCommand(instructionsCommand());
 program.addCommand(storesCommand());
 program.addCommand(httpCommand());
