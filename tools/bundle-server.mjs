@@ -3,8 +3,9 @@
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
-import { LIBRARY_ALIASES } from './packaging/library-aliases.mjs';
+import { LIBRARY_ALIASES, MODULE_BUILDS } from './packaging/library-aliases.mjs';
 import { isInstalled, recordBundledPackages } from './packaging/bundled-packages.mjs';
+import { omitGlobalWebSocket, omitUnusedImports, requireBuiltins } from './packaging/quick-start.mjs';
 
 const LIBRARY = /[\\/]node_modules[\\/]/;
 /** Libraries try to load these, and work without them. */
@@ -12,12 +13,6 @@ const OPTIONAL = /^(@nestjs\/microservices|(bufferutil|utf-8-validate|pg-native)
 /** Nest and Fastify load these on demand, for features that the node does not use. */
 const UNUSED =
   /^(@nestjs\/platform-express|light-my-request|@fastify\/(static|view|multipart|cors|ajv-compiler|fast-json-stringify-compiler))$/;
-/** Node would take their CommonJS builds, from which a bundler cannot drop what is unused. */
-const MODULE_BUILDS = {
-  'class-validator': 'node_modules/class-validator/esm2015/index.js',
-  'rxjs/operators': 'node_modules/rxjs/dist/esm/operators/index.js',
-  rxjs: 'node_modules/rxjs/dist/esm/index.js',
-};
 
 /** The programs, then the public entry points. They share chunks, so that a plug-in and its node use the same classes. */
 const ENTRIES = [
@@ -62,7 +57,17 @@ const sourcePositions = {
     filter: { id: LIBRARY },
     handler: (code) => ({ code, map: { mappings: '' } }),
   },
+  // Node measures every line of a file that names a map, even an empty one.
+  generateBundle(_options, files) {
+    for (const chunk of Object.values(files).filter(holdsLibraries)) {
+      chunk.code = chunk.code.replace(/\/\/# sourceMappingURL=\S+\s*$/, '');
+      delete files[chunk.sourcemapFileName];
+    }
+  },
 };
+
+/** @type {(chunk: { name?: string }) => boolean} */
+const holdsLibraries = ({ name }) => name?.startsWith('libraries') === true;
 
 function withMap(file) {
   return { code: readFileSync(file, 'utf8'), map: readFileSync(`${file}.map`, 'utf8') };
@@ -73,14 +78,13 @@ export async function bundleServer(root) {
   const sources = join(root, 'dist/server/apps/server/src');
   const folder = join(root, 'dist/server/bundle');
   rmSync(folder, { recursive: true, force: true });
-  const moduleBuilds = Object.entries(MODULE_BUILDS).map(([name, file]) => [name, join(root, file)]);
   const bundle = await rolldown({
     cwd: root,
     platform: 'node',
     input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(sources, `${entry}.js`)])),
-    resolve: { alias: { ...LIBRARY_ALIASES, ...Object.fromEntries(moduleBuilds) } },
+    resolve: { alias: { ...LIBRARY_ALIASES, ...MODULE_BUILDS } },
     external: (id) => OPTIONAL.test(id) || UNUSED.test(id) || isInstalled(id),
-    plugins: [hostNest, passedToNest, sourcePositions],
+    plugins: [hostNest, passedToNest, omitUnusedImports, omitGlobalWebSocket, requireBuiltins, sourcePositions],
     logLevel: 'warn',
   });
   const { output } = await bundle.write({
@@ -91,7 +95,8 @@ export async function bundleServer(root) {
     sourcemapExcludeSources: true,
     charset: 'ascii',
     comments: { jsdoc: false },
-    chunkFileNames: 'chunks/[name]-[hash].js',
+    codeSplitting: { groups: [{ name: 'libraries', test: LIBRARY, entriesAware: true }] },
+    chunkFileNames: (chunk) => `chunks/${holdsLibraries(chunk) ? 'libraries' : '[name]'}-[hash].js`,
   });
   await bundle.close();
   const swaggerUi = join(root, 'node_modules/swagger-ui-dist');

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { build } from 'rolldown';
 import { ROOT } from '../build-cache.mjs';
 import { LIBRARY_ALIASES } from './library-aliases.mjs';
+import { omitGlobalWebSocket, omitUnusedImports } from './quick-start.mjs';
 
 /** @typedef {import('rolldown').OutputChunk} Chunk */
 
@@ -16,6 +17,7 @@ const OPTIONS = {
   platform: 'node',
   tsconfig: join(ROOT, 'tsconfig.json'),
   resolve: { alias: LIBRARY_ALIASES },
+  plugins: [omitUnusedImports, omitGlobalWebSocket],
   transform: { target: 'node20.19' },
   // Keeps the table of operations out of the heartbeat worker, which needs only constants of the contracts.
   treeshake: { moduleSideEffects: [{ test: /libs[\\/]contracts[\\/]/, sideEffects: false }] },
@@ -36,7 +38,7 @@ export async function bundleSdk(input, peers, outDir) {
     ...OPTIONS,
     input,
     external: (id) => OPTIONAL.test(id) || isPeer(id),
-    plugins: [inlineWorker],
+    plugins: [...OPTIONS.plugins, inlineWorker],
     preserveEntrySignatures: 'strict',
     output: {
       format: 'esm',
@@ -94,7 +96,14 @@ async function toCommonJs({ fileName, code }) {
       },
     ],
     makeAbsoluteExternalsRelative: false,
-    output: { format: 'cjs', strict: true, esModule: true, dynamicImportInCjs: false, comments: { jsdoc: false } },
+    output: {
+      format: 'cjs',
+      charset: 'ascii',
+      strict: true,
+      esModule: true,
+      dynamicImportInCjs: false,
+      comments: { jsdoc: false },
+    },
   });
   // An application that is bundled as an ES module has no `require`; Node 21 and 22.0 to 22.2 have no `getBuiltinModule`.
   return output[0].code.replaceAll(/(?<![\w.$])require\("([\w:/]+)"\)/g, (call, id) =>
