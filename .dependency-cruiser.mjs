@@ -184,6 +184,12 @@ export default {
     ),
     noBuiltIns('job-status', lib('job-status')),
     mayImportOnly('tls', lib('tls'), ['libs/tls/'], 'Certificate files and listeners know nothing of the cluster.'),
+    mayImportOnly(
+      'compile-cache',
+      lib('compile-cache'),
+      ['libs/compile-cache/'],
+      'It runs before anything else is loaded.',
+    ),
     mayImportOnly('backup', lib('backup'), ['libs/backup/'], 'A file format: the server writes it, the CLI checks it.'),
     mayImportOnly('contracts', lib('contracts'), ['libs/contracts/'], 'The client wire stands alone.'),
     mayImportOnly(

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { enableCompileCache } from '@latchkey/compile-cache';
 import { CliError, messageOf, systemErrorCode } from './cli-error.js';
 import { EXIT_CODE } from './exit-code.js';
 
@@ -22,6 +23,7 @@ async function runCommand(): Promise<void> {
     else tellOfLostOutput(error);
   });
   process.stderr.on('error', () => undefined);
+  enableCompileCache(new URL(import.meta.url));
   const { runProgram } = await import('./program.js');
   await runProgram(process.argv);
 }

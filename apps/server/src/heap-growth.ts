@@ -24,6 +24,8 @@ const MIN_LOADING_GROWTH_PERCENT = 100;
 const MAX_LOAD_MS = 300_000;
 const LOAD_CHECK_INTERVAL_MS = 200;
 const BUSY_UTILIZATION = 0.5;
+const QUIET_UTILIZATION = 0.1;
+const QUIET_INTERVAL_MS = 5_000;
 
 const NODE_VERSION: number = Number.parseInt(process.versions.node, 10);
 /** Raise it once heap-growth.test.ts passes on a newer one. */
@@ -45,7 +47,7 @@ export type StartedNode = { readonly isReady: boolean };
 export async function startTuned(start: () => Promise<StartedNode>): Promise<void> {
   // A collection that finds no tick object frees their hidden class, and `nextTick` is several times slower from then on.
   process.nextTick(() => keptTicks.push(executionAsyncResource()));
-  const starting = startInSmallHeap(start);
+  const starting = start();
   growHeapDuring(starting.then(untilReady), RESTORING_HEAP_BYTES);
   const node = await starting;
   restrainHeap();
@@ -57,6 +59,8 @@ export async function startTuned(start: () => Promise<StartedNode>): Promise<voi
  * @param minBytes nothing changes until the heap and its buffers have reached this size
  */
 export function growHeapDuring(load: Promise<unknown>, minBytes = 0): void {
+  // A new standby may be shrinking its heap, which would slow its takeover by a third.
+  setFlag('optimize-for-size', false);
   const timer = setInterval(() => {
     if (!isGrowthChosen && loadedBytes() >= minBytes) loads.add(load);
     if (loads.has(load)) setGrowth();
@@ -87,19 +91,16 @@ export async function shrinkHeap(): Promise<void> {
 }
 
 /**
- * Loading the libraries leaves some 20 MB of garbage that an idle node would keep, unless V8 optimizes for size meanwhile.
- * That ends early if there is much state to restore, which it would slow down by a third.
+ * Loading the libraries leaves some 15 MB of garbage that an idle node would keep. Collecting it during the start would delay that,
+ * and beside much data it is not worth two collections.
  */
-function startInSmallHeap(start: () => Promise<StartedNode>): Promise<StartedNode> {
-  const end = (): void => {
-    clearInterval(timer);
-    setFlag('optimize-for-size', false);
-  };
-  const timer = setInterval(() => {
-    if (loadedBytes() >= RESTORING_HEAP_BYTES) end();
-  }, START_CHECK_INTERVAL_MS).unref();
-  setFlag('optimize-for-size', true);
-  return start().finally(end);
+export async function shrinkHeapOnceQuiet(intervalMs = QUIET_INTERVAL_MS): Promise<void> {
+  for (;;) {
+    const before = performance.eventLoopUtilization();
+    await setTimeout(intervalMs, null, { ref: false });
+    if (loadedBytes() >= RESTORING_HEAP_BYTES) return;
+    if (performance.eventLoopUtilization(before).utilization < QUIET_UTILIZATION) return shrinkHeap();
+  }
 }
 
 /** A node with peers loads its checkpoint after its start, and every node replays its log then. */

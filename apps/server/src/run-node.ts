@@ -3,6 +3,7 @@ import { HistoryLostError, LogStoreError } from '@latchkey/replica';
 import { growHeapDuring, shrinkHeap, type StartedNode } from './heap-growth.js';
 import { createLoggers } from './logging/part-logger.js';
 import { startNode, type NodeEnd, type RunningNode } from './node-process.js';
+import { preloadPg } from './preload-pg.js';
 import { readSettings } from './settings/read-settings.js';
 import type { NodeSettings } from './settings/settings.js';
 import { SettingsError } from './settings/settings-error.js';
@@ -75,6 +76,7 @@ export async function runNode(): Promise<StartedNode> {
   process.on('unhandledRejection', fail);
   if (settings.storage === 'memory')
     logger.warn('LATCHKEY_STORAGE=memory: NOTHING SURVIVES the end of this process. For tests and trying out only.');
+  if (settings.storage === 'postgres') await preloadPg().catch(exitForStart);
   const start = settings.standby === true ? startWithStandbys : startAlone;
   const node = await start(settings, loggers, fail).catch(exitForStart);
   // A plug-in's options may hold secrets.

@@ -149,7 +149,7 @@ for (const { name, node, tags } of NODES) {
       expect(trace.split('(reduce)').at(-1)).toContain('compaction-selection: space=old_space reduce_memory=0');
     });
 
-    it('collects for size only during the start and a rest, and always incrementally', async () => {
+    it('collects for size only during a rest, and always incrementally', async () => {
       const script = `
         const collect = () => new Promise((resolve) => {
           globalThis.registry = new FinalizationRegistry(resolve);
@@ -162,21 +162,26 @@ for (const { name, node, tags } of NODES) {
         await collect()`;
       const collections = (await outputOf(node, script, ['--trace-gc'])).match(/Mark-Compact.*/g) ?? [];
       const kinds = collections.map((line) => (line.includes('(reduce)') ? 'size' : 'speed'));
-      expect(kinds.join(' ')).toMatch(/^size speed( size)+ speed$/);
+      expect(kinds.join(' ')).toMatch(/^speed speed( size)+ speed$/);
       for (const line of collections) expect(line).toContain('since start of marking');
     });
 
-    it('stops optimizing for size once a start has loaded a long log', async () => {
+    it.each([
+      { node: 'once it is quiet', mib: 0, expected: /^quiet( \(reduce\))+$/ },
+      { node: 'unless it has much data', mib: 80, expected: /^quiet$/ },
+    ])("collects the garbage of a node's start $node", async ({ mib, expected }) => {
       const script = `
-        await start(async () => {
-          const flags = v8.cachedDataVersionTag();
-          await sleep(150);
-          const whileEmpty = v8.cachedDataVersionTag();
-          globalThis.log = Buffer.alloc(80 * 2 ** 20);
-          await sleep(150);
-          console.log(whileEmpty === flags, v8.cachedDataVersionTag() === flags);
-        })`;
-      expect(await outputOf(node, script)).toBe('true false');
+        await start();
+        globalThis.log = Buffer.alloc(${mib} * 2 ** 20);
+        const flags = v8.cachedDataVersionTag();
+        const shrunk = (await load()).shrinkHeapOnceQuiet(100);
+        let isBusy = true;
+        setTimeout(() => (isBusy = false), 700);
+        while (isBusy) await nextTurn();
+        if (v8.cachedDataVersionTag() === flags) console.log('quiet');
+        await shrunk`;
+      const trace = await outputOf(node, script, ['--trace-gc']);
+      expect(trace.match(/quiet|\(reduce\)/g)?.join(' ')).toMatch(expected);
     });
   });
 

@@ -1,0 +1,1 @@
+export { enableCompileCache, saveCompileCache } from './compile-cache.js';
