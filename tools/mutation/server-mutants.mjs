@@ -72,7 +72,7 @@ export const SERVER_MUTANTS = [
     id: 'http-put-ignores-revision',
     breaks: 'two compare-and-set writes both succeed',
     file: 'apps/server/src/kv/conditional-write.ts',
-    find: '{ ...put, ifRevision }',
+    find: '{ ifRevision, ...put }',
     replace: 'put',
     tests: PRECONDITIONS,
   },
