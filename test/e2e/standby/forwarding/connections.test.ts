@@ -40,6 +40,21 @@ describe.concurrent('a connection to a standby', () => {
     test.expect([ports.size, request.reusedSocket, warnings]).toEqual([1, true, []]);
   });
 
+  it.for(['/healthz', '/readyz', '/metrics', '/v1/status'])(
+    'ends with %s if a former node has served it, so that the node can be freed',
+    async (path, test) => {
+      const { active, standby } = await new Fronts(test).pair();
+      const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+      const connection = async (): Promise<unknown> =>
+        (await exchange(standby.url + path, { agent })).headers['connection'];
+      test.expect(await connection()).toBe('keep-alive');
+      await standby.serve();
+      test.expect(await connection()).toBe('keep-alive');
+      await standby.follow(active.front.contact);
+      test.expect([await connection(), await connection()]).toEqual(['close', 'keep-alive']);
+    },
+  );
+
   it('gets no metrics if the check of its credentials breaks off', async (test) => {
     const { url } = await standbyOf(test, ({ socket }) => socket.destroy());
     test.expect(await exchange(`${url}/metrics`)).toMatchObject({ status: 503 });

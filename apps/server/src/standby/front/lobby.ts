@@ -112,15 +112,15 @@ export class Lobby {
     this.incomplete.follow(request, response);
     if (this.host.isStopping() || forwarderOf(request.socket) !== null) response.setHeader('connection', 'close');
     const own = isRead(request) ? OWN_PATH.exec(request.url ?? '')?.[1]?.toLowerCase() : undefined;
-    if (own !== undefined && this.host.routeOf(request).kind !== 'local')
+    if (own !== undefined && this.host.routeOf(request).kind !== 'local') {
+      closeIfServedByOther(visitor, null, response);
       return this.answerItself(own, visitor, response);
+    }
     this.uncounted.delete(request.socket);
     const destination = await visitor.destination(() => this.host.routeOf(request));
     if (destination.kind === 'refuse')
       return this.respond.notExecuted(response.setHeader('connection', 'close'), destination.reason);
-    const server = destination.kind === 'local' ? destination.server : null;
-    // A node listens for the end of each connection that it has served, which would keep a stopped one in memory.
-    if ((visitor.servedBy ??= server) !== server) response.setHeader('connection', 'close');
+    closeIfServedByOther(visitor, destination.kind === 'local' ? destination.server : null, response);
     if (destination.kind === 'local') {
       this.host.lend(destination.server, request.socket, response);
       return void destination.server.emit('request', request, response);
@@ -183,4 +183,9 @@ export class Lobby {
     const nowMs = performance.now();
     for (const visitor of this.visitors.values()) visitor.sweep(nowMs);
   }
+}
+
+/** A node listens for the end of each connection that it has served, which would keep a stopped one in memory. */
+function closeIfServedByOther(visitor: Visitor, server: Server | null, response: ServerResponse): void {
+  if ((visitor.servedBy ??= server) !== server) response.setHeader('connection', 'close');
 }
