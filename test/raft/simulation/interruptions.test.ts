@@ -45,7 +45,7 @@ it.for(PROFILES)('the profile %s interrupts reads, watches and applies', async (
   followJobs(ReadRequests.prototype, 'steps', () => missing.delete('reads'));
   followJobs(Delivery.prototype, 'deliverAll', () => missing.delete('watches'));
   followEntries(() => missing.delete('applies'));
-  for (let seed = 1; seed <= 6 && missing.size > 0; seed += 1) {
+  for (let seed = 7; seed <= 12 && missing.size > 0; seed += 1) {
     const result = await simulate({ seed, seconds: 3, profile });
     if (result.violation !== null) expect.fail(reportOf(result));
   }
