@@ -1,5 +1,3 @@
-import { HashTable } from './hash-table.js';
-
 /**
  * Must be a power of two. With a million keys, a shard has 62,500 and rehashes in 2 to 3 ms. More shards slow down
  * every lookup.
@@ -8,10 +6,6 @@ const SHARD_COUNT = 16;
 const HASH_FACTOR = 0x01000193;
 /** About this many characters of a long key are hashed to choose its shard. */
 const SAMPLED_CHARACTERS = 8;
-/** Smaller shards stay in the CPU's caches. A `Map` is faster there, because V8 hashes a string only once. */
-const MIN_TABLE_KEYS = 2_048;
-
-type Shard<Text extends string, Value> = Map<Text, Value> | HashTable<Text, Value>;
 
 /**
  * A sharded map for many keys. A `Map` rehashes all its entries at once when it grows, which takes 100 ms or more for a
@@ -21,16 +15,10 @@ type Shard<Text extends string, Value> = Map<Text, Value> | HashTable<Text, Valu
  */
 export class KeyMap<Text extends string, Value> {
   /** Created on first use, because every entry that is applied in steps makes several of these maps. */
-  readonly #shards: Shard<Text, Value>[] = [];
-  /** The size at which a shard becomes a `HashTable`. Negative once keys have collided in one. */
-  #minTableKeys: number;
+  readonly #shards: Map<Text, Value>[] = [];
   #lastKey: Text | null = null;
-  #lastShard: Shard<Text, Value> = new Map();
+  #lastShard = new Map<Text, Value>();
   #lastValue: Value | undefined = undefined;
-
-  constructor(minTableKeys = MIN_TABLE_KEYS) {
-    this.#minTableKeys = minTableKeys;
-  }
 
   get isEmpty(): boolean {
     return this.#shards.every((shard) => shard.size === 0);
@@ -55,18 +43,8 @@ export class KeyMap<Text extends string, Value> {
 
   #seek(key: Text): void {
     this.#lastKey = key;
-    this.#lastShard = this.#shardAt(shardIndex(key));
+    this.#lastShard = this.#shards[shardIndex(key)] ??= new Map();
     this.#lastValue = this.#lastShard.get(key);
-  }
-
-  #shardAt(index: number): Shard<Text, Value> {
-    const shard = (this.#shards[index] ??= new Map());
-    if (shard instanceof Map)
-      return shard.size === this.#minTableKeys ? (this.#shards[index] = new HashTable(shard)) : shard;
-    if (!shard.isLopsided) return shard;
-    // V8 seeds its hash, so the same keys do not collide there.
-    this.#minTableKeys = -1;
-    return (this.#shards[index] = new Map(shard));
   }
 }
 
