@@ -15,10 +15,7 @@ export type RowTable = {
   /** An SQL expression for a tuple's size. */
   readonly byteCount: string;
   /** Passes the rows of one tuple to `add`. Returns its `order` column, after which the next fetch continues. */
-  readonly read: (
-    tuples: CopiedTuples,
-    add: (key: Uint8Array, value: Uint8Array, checksum: number) => void,
-  ) => Uint8Array;
+  readonly read: (tuples: CopiedTuples, add: (key: Buffer, value: Buffer, checksum: number) => void) => Buffer;
 };
 
 export type CheckedRow = { readonly row: StateRow; readonly checksum: number };
@@ -41,7 +38,7 @@ export class RowSource {
   private tupleCount = 0;
   private rows: CheckedRow[] = [];
   private position = 0;
-  private after: Uint8Array | null = null;
+  private after: Buffer | null = null;
   private maxTuples = FIRST_TUPLES;
   private isAtEnd = false;
 
@@ -100,7 +97,7 @@ export class RowSource {
     return true;
   }
 
-  private readonly add = (key: Uint8Array, value: Uint8Array, checksum: number): void => {
+  private readonly add = (key: Buffer, value: Buffer, checksum: number): void => {
     this.rows.push({ row: checkedRow(key, value, checksum), checksum });
   };
 
@@ -116,10 +113,10 @@ export class RowSource {
 /** Selects the tuples that start within `maxBytes`. The first always does, and only the last can exceed the limit. */
 function tuplesQuery(
   { name, columns, order, byteCount }: RowTable,
-  { generation, after }: { readonly generation: number; readonly after: Uint8Array | null },
+  { generation, after }: { readonly generation: number; readonly after: Buffer | null },
   { maxTuples, maxBytes }: { readonly maxTuples: number; readonly maxBytes: number },
 ): string {
-  const behind = after === null ? '' : `AND ${order} > decode('${Buffer.from(after).toString('hex')}', 'hex')`;
+  const behind = after === null ? '' : `AND ${order} > decode('${after.toString('hex')}', 'hex')`;
   return `
     SELECT ${columns}
     FROM (
@@ -131,11 +128,11 @@ function tuplesQuery(
 }
 
 /** @throws LogStoreError corrupt, naming the row */
-export function checkedRow(key: Uint8Array, value: Uint8Array, checksum: number): StateRow {
+export function checkedRow(key: Buffer, value: Buffer, checksum: number): StateRow {
   if (checksumOfRow(key, value) === checksum) return { key, value };
   throw new LogStoreError('corrupt', `the checkpoint is damaged: its row ${nameOf(key)} has a checksum mismatch`);
 }
 
-function nameOf(key: Uint8Array): string {
-  return `0x${Buffer.from(key.subarray(0, SHOWN_KEY_BYTES)).toString('hex')}${key.length > SHOWN_KEY_BYTES ? '…' : ''}`;
+function nameOf(key: Buffer): string {
+  return `0x${key.subarray(0, SHOWN_KEY_BYTES).toString('hex')}${key.length > SHOWN_KEY_BYTES ? '…' : ''}`;
 }

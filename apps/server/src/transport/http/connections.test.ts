@@ -65,6 +65,25 @@ describe('requests that arrive in one turn', () => {
   });
 });
 
+describe.each([
+  ['new', connected],
+  ['used', used],
+] as const)('a client that ends its side of a %s connection', (_kind, open) => {
+  it.each([1, 3])('gets the responses to %i reads', async (count) => {
+    await call('PUT', '/v1/kv/half-closed', { value: 'a' });
+    const sockets = await Promise.all([open(), open(), open()]);
+    const reads = 'GET /v1/kv/half-closed HTTP/1.1\r\nHost: node\r\n\r\n'.repeat(count);
+    const responses = await Promise.all(sockets.map((socket) => text(socket.end(reads))));
+    expect(responses.map((each) => each.match(/"value":"a"/g)?.length)).toEqual([count, count, count]);
+  });
+
+  it('does not keep a watch open', async () => {
+    const socket = await open();
+    socket.end('GET /v1/watch?prefix=half-closed HTTP/1.1\r\nHost: node\r\n\r\n');
+    expect(await text(socket)).toContain('text/event-stream');
+  });
+});
+
 describe('a connection', () => {
   it('that ends while the body of an acquire is unpacked leaves nobody in the queue', async () => {
     const path = '/v1/locks/packed';

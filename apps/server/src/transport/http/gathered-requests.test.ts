@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { PassThrough } from 'node:stream';
 import { setImmediate as endOfTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
@@ -20,6 +21,15 @@ async function startedAtOnce(countsByTurn: readonly number[]): Promise<number[]>
 }
 
 describe('gathered requests', () => {
+  it('keep the context that an APM agent has given each', async () => {
+    const [gathered, connection, storage] = [new GatheredRequests(), new PassThrough(), new AsyncLocalStorage()];
+    const seen: unknown[] = [];
+    for (const id of [1, 2, 3, 4]) storage.run(id, () => gathered.add(connection, () => seen.push(storage.getStore())));
+    await endOfTurn();
+    storage.disable();
+    expect(seen).toEqual([1, 2, 3, 4]);
+  });
+
   it('start at once while they come one by one', async () => {
     expect(await startedAtOnce([1, 1, 0, 1])).toEqual([1, 1, 0, 1]);
   });

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import type { Duplex } from 'node:stream';
 import timers from 'node:timers';
 
@@ -25,8 +26,10 @@ export class GatheredRequests {
     this.countInTurn += 1;
     if (this.countInTurn === 1) setImmediate(this.endTurn);
     // Under load the first request waits too, or it would often get a log entry of its own.
-    if (this.countInTurn === 1 && this.wasAlone) start();
-    else this.waiting.push(start);
+    if (this.countInTurn === 1 && this.wasAlone) return start();
+    // Instrumentation would otherwise take all of them for the turn's first request.
+    const context = new AsyncResource('GatheredRequest');
+    this.waiting.push(() => context.runInAsyncScope(start));
   }
 
   private readonly endTurn = (): void => {

@@ -11,6 +11,7 @@ import { UploadLimit } from '../uploads/upload-limit.js';
 import { toOriginForm } from './absolute-form.js';
 import { ErrorFilter, sendError } from './error.filter.js';
 import { GatheredRequests } from './gathered-requests.js';
+import { finishReadsAfterEnd } from './half-closed-reads.js';
 import { ConnectionLimit } from './limits/connection-limit.js';
 import { IncompleteRequests } from './limits/incomplete-requests.js';
 import { canonicalUrl } from './name-routing.js';
@@ -51,6 +52,7 @@ export class HttpGate {
     };
     const allowOrigins = this.origins.cors === undefined ? null : cors(this.origins.cors);
     server.on('request', (request, response) => {
+      finishReadsAfterEnd(request, response);
       // CORS comes before anything that can refuse, so that a page can read the error.
       const begin = (): void =>
         allowOrigins === null

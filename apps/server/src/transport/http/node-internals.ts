@@ -7,6 +7,7 @@ import { Socket } from 'node:net';
 
 /** `_parent` is the TCP socket below a TLS one. */
 type SocketInternals = {
+  readonly server?: { httpAllowHalfOpen?: boolean } | null;
   readonly _parent?: SocketInternals | null;
   readonly _handle?: { readonly writeQueueSize?: number } | null;
 };
@@ -41,6 +42,18 @@ export class WebSocketUpgradesOnly extends IncomingMessage {
   set upgrade(offersUpgrade: boolean | null) {
     this.offersUpgrade = offersUpgrade;
   }
+}
+
+/**
+ * If `isWanted` says so when the client ends its side, Node ends the connection only after the pending responses. Its switch is for the whole
+ * server, so it is on only while Node's own listener for this connection runs.
+ */
+export function keepWritableAfterEnd(socket: Socket & SocketInternals, isWanted: () => boolean): void {
+  const { server } = socket;
+  if (typeof server?.httpAllowHalfOpen !== 'boolean')
+    return warnOnce('httpAllowHalfOpen', 'a client that ends its side of a connection may get no response');
+  socket.prependListener('end', () => (server.httpAllowHalfOpen = isWanted()));
+  socket.on('end', () => (server.httpAllowHalfOpen = false));
 }
 
 function warnOnce(member: string, consequence: string): void {
