@@ -37,7 +37,12 @@ export async function bundleCli(root) {
     input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(root, `${entry}.ts`)])),
     resolve: { alias: { ...LIBRARY_ALIASES, ...MODULE_BUILDS } },
     external: (id, importer) => OPTIONAL.test(id) || isPeerOfSdk(id, importer) || isInstalled(id),
-    plugins: [keepModuleUrls(root), omitUnusedImports, omitGlobalWebSocket, requireBuiltins],
+    plugins: [
+      keepModuleUrls(root),
+      omitUnusedImports,
+      omitGlobalWebSocket,
+      requireBuiltins('http', 'tls', 'util', 'crypto', 'fs'),
+    ],
     // Finding ws's native add-on takes longer than masking the frames of a command.
     transform: { target: 'node20.19', define: { 'process.env.WS_NO_BUFFER_UTIL': 'true' } },
     experimental: { attachDebugInfo: 'none' },

@@ -84,7 +84,7 @@ export async function bundleServer(root) {
     input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(sources, `${entry}.js`)])),
     resolve: { alias: { ...LIBRARY_ALIASES, ...MODULE_BUILDS } },
     external: (id) => OPTIONAL.test(id) || UNUSED.test(id) || isInstalled(id),
-    plugins: [hostNest, passedToNest, omitUnusedImports, omitGlobalWebSocket, requireBuiltins, sourcePositions],
+    plugins: [hostNest, passedToNest, omitUnusedImports, omitGlobalWebSocket, requireBuiltins('http'), sourcePositions],
     logLevel: 'warn',
   });
   const { output } = await bundle.write({

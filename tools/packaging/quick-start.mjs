@@ -57,14 +57,14 @@ export const omitGlobalWebSocket = {
 
 /**
  * An `import` of a built-in module reads all of its exports, and so loads what they would load on first use: Undici for node:http, the root
- * certificates for node:tls. A `require` reads none.
- * @type {Plugin}
+ * certificates for node:tls. A `require` reads none. In return, each use reads the module's property, and would see a host's stub.
+ * @type {(...names: string[]) => Plugin}
  */
-export const requireBuiltins = {
+export const requireBuiltins = (...names) => ({
   name: 'require-builtins',
   resolveId: {
-    filter: { id: /^(node:)?(http|tls|util|crypto|fs)$/ },
+    filter: { id: new RegExp(`^(node:)?(${names.join('|')})$`) },
     handler: (id, _importer, { kind }) => (kind === 'import-statement' ? REQUIRED + id : null),
   },
   load: { filter: { id: /required:/ }, handler: (id) => `module.exports = require('${id.slice(REQUIRED.length)}');` },
-};
+});

@@ -10,8 +10,8 @@ export const STATE_ROWS: RowTable = {
   order: 'key',
   byteCount: 'octet_length(key) + octet_length(value)',
   read: (tuples, add) => {
-    const key = tuples.readPlainBytes();
-    const value = tuples.readPlainBytes();
+    const key = tuples.readBytes();
+    const value = tuples.readBytes();
     add(key, value, tuples.readBigint());
     return key;
   },
@@ -25,11 +25,11 @@ export const STATE_PAGES: RowTable = {
   order: 'last_key',
   byteCount: 'pg_column_size(row_keys) + pg_column_size(row_values)',
   read: (tuples, add) => {
-    const lastKey = tuples.readPlainBytes();
+    const lastKey = tuples.readBytes();
     const checksums: number[] = [];
     for (let left = tuples.readArrayLength(); left > 0; left -= 1) checksums.push(tuples.readBigint());
-    const keys: Uint8Array[] = [];
-    for (let left = tuples.readArrayLength(); left > 0; left -= 1) keys.push(tuples.readPlainBytes());
+    const keys: Buffer[] = [];
+    for (let left = tuples.readArrayLength(); left > 0; left -= 1) keys.push(tuples.readBytes());
     const valueCount = tuples.readArrayLength();
     if (keys.length !== checksums.length || valueCount !== keys.length) {
       throw new LogStoreError(
@@ -37,7 +37,7 @@ export const STATE_PAGES: RowTable = {
         `the checkpoint is damaged: ${keys.length} keys, ${valueCount} values and ${checksums.length} checksums in one page`,
       );
     }
-    keys.forEach((key, place) => add(key, tuples.readPlainBytes(), checksums[place] ?? -1));
+    keys.forEach((key, place) => add(key, tuples.readBytes(), checksums[place] ?? -1));
     return lastKey;
   },
 };

@@ -41,17 +41,11 @@ export class CopiedTuples {
   }
 
   readBytes(): Buffer {
-    const { byteOffset, length } = this.readPlainBytes();
-    return Buffer.from(this.memory, byteOffset, length);
-  }
-
-  /** As `readBytes`, at a fraction of the cost of a Buffer. */
-  readPlainBytes(): Uint8Array {
     const byteLength = this.readLength();
     this.need(byteLength);
     const start = this.offset;
     this.offset += byteLength;
-    return new Uint8Array(this.memory, this.bytes.byteOffset + start, byteLength);
+    return Buffer.from(this.memory, this.bytes.byteOffset + start, byteLength);
   }
 
   /** Reads a bigint, which must be a non-negative safe integer. */
