@@ -42,6 +42,12 @@ describe('the folder for compiled code', () => {
     fc.assert(property, { numRuns: 300 });
   });
 
+  it('is not used on a disk that is nearly full', () => {
+    const home = newHome();
+    const { blocks, bsize } = fs.statfsSync(home);
+    expect(cacheFolder(home, ENTRY, blocks * bsize)).toBeNull();
+  });
+
   it('is not a link to another folder, whose contents it would remove', () => {
     const home = newHome();
     fs.symlinkSync(newHome(), join(home, 'latchkey-compiled'));

@@ -1,8 +1,10 @@
-import { existsSync, lstatSync, mkdirSync, readdirSync, realpathSync, rmSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readdirSync, realpathSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join } from 'node:path';
 
 /** Node never removes a cached file, and each upgrade adds a few MiB. */
 export const MAX_FOLDERS = 8;
+/** On a full disk, Node would leave empty files behind at every start. */
+const MIN_FREE_BYTES = 32 * 1024 * 1024;
 const WRITABLE_BY_OTHERS = 0o022;
 const OPEN_TO_OTHERS = 0o077;
 /** In such a folder, like /tmp, only its owner can rename or remove an entry. */
@@ -13,7 +15,7 @@ const STICKY = 0o1000;
  * @returns null unless it is certain that only this user and root can read, change or replace it
  * @throws if the file system refuses
  */
-export function cacheFolder(cacheHome: string, entry: URL): string | null {
+export function cacheFolder(cacheHome: string, entry: URL, minFreeBytes = MIN_FREE_BYTES): string | null {
   // Windows has no owners or modes to check.
   const user = process.geteuid?.();
   if (user === undefined || !isAbsolute(cacheHome)) return null;
@@ -23,6 +25,8 @@ export function cacheFolder(cacheHome: string, entry: URL): string | null {
   if (root === null) return null;
   const stats = lstatSync(root);
   if (!stats.isDirectory() || stats.uid !== user || (stats.mode & OPEN_TO_OTHERS) !== 0) return null;
+  const { bavail, bsize } = statfsSync(root);
+  if (bavail * bsize < minFreeBytes) return null;
   // npm gives every file the same modification time.
   const { ino, ctimeMs } = statSync(entry);
   const folder = join(root, `${process.version}-${ino}-${Math.floor(ctimeMs)}`);
