@@ -175,8 +175,9 @@ function attachReports(
   const logger = loggers.part('node');
   const keysInUse = (): ReadonlySet<string> => node.unreadableSecrets.keysInUse();
   const isReady = (): boolean => node.isReady;
+  const isStoreCorrupt = (): boolean => (node.scrubber?.damagedPasses ?? 0) > 0;
   const processes = standbys
-    ? new ProcessHealth({ standbys, reader: node.state.reader, keysInUse, isReady, clock })
+    ? new ProcessHealth({ standbys, reader: node.state.reader, keysInUse, isReady, isStoreCorrupt, clock })
     : null;
   const status = new NodeStatus(node, options, processes);
   const health = new ClusterHealth({ node, events, status, clock });

@@ -65,6 +65,24 @@ it('reports a pair and a frozen standby, and lets the processes stop one at a ti
   expect(await waiting).toContain(`${nameOf(standby)} may stop: ${nameOf(next)} can take over`);
 });
 
+it('counts no standby once the store is corrupt, and still exports the data', async () => {
+  const { url } = await createManagedDatabase();
+  const active = await PairProcess.start(url, { LATCHKEY_VERIFY_INTERVAL_MS: '1000' });
+  const standby = await PairProcess.start(url);
+  await cli('config set shop/limit 7', active);
+  await cli('kv put stock 12', active);
+  // A backup saves a checkpoint.
+  await textOf(active, '/v1/backup');
+  await queryOnce(url, `UPDATE latchkey.state_page SET row_values[1] = row_values[1] || 'x'::bytea`);
+  await expect.poll(() => textOf(active, '/v1/status')).toContain('STORE_CORRUPT');
+  const verdict = await fetch(`${active.url}/v1/safe-to-stop`, { method: 'POST' });
+  expect(await verdict.json()).toMatchObject({ safe: false, reason: `${nameOf(standby)} would load a corrupt store` });
+  const report = await cli('doctor', active);
+  expect(report).not.toContain('can take over');
+  expect(await cli('config export shop --format json', active)).toMatch(/"limit": 7.*exit 0/s);
+  expect(await cli('kv range  --json', active)).toMatch(/"stock".*"12".*exit 0/s);
+});
+
 it.each(outsideGate(['the database']))('says that no process serves without %s', async () => {
   const url = new URL((await createManagedDatabase()).url);
   await using proxy = await TcpProxy.into(url);

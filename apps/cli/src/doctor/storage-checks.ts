@@ -26,7 +26,7 @@ export function checkDisk({ nodes }: Evidence): Finding[] {
         [nodeId],
         `${nodeId}: ${failure.message}`,
         failure.code === 'STORE_CORRUPT'
-          ? 'Check its disk. A node with peers rejoins by itself. For a single node, take a backup before it stops, and restore that.'
+          ? 'Check its disk. A node with peers rejoins by itself. For a single node, take a backup before it stops, and restore that. If the backup fails, keep the node running and see docs/operate/troubleshooting/node-warnings.md#store_corrupt.'
           : repair,
       );
     if (disk === null)

@@ -11,6 +11,7 @@ export type ProcessHealthParts = {
   /** The ids of the encryption keys with which this process decrypts current secrets. */
   readonly keysInUse: () => ReadonlySet<string>;
   readonly isReady: () => boolean;
+  readonly isStoreCorrupt: () => boolean;
   readonly clock: Pick<Clock, 'nowMs'>;
 };
 
@@ -64,6 +65,7 @@ export class ProcessHealth {
     if (this.isAboutToStop(process)) return 'is about to stop';
     if ((build.supportedClusterVersion ?? build.maxClusterVersion) < clusterVersion)
       return `is too old for cluster version ${clusterVersion}`;
+    if (!isSelf && this.parts.isStoreCorrupt()) return 'would load a corrupt store';
     return this.missingKeysOf(process)[0] ?? null;
   }
 
