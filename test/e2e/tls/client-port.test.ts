@@ -3,6 +3,8 @@ import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { connect as connectTls } from 'node:tls';
 import { afterAll, describe, expect, it } from 'vitest';
 import { EXPIRED, TestAuthority, tlsVariables, type TestCertificate } from '../../support/certificates.js';
 import { httpsCall } from './https-call.js';
@@ -39,6 +41,14 @@ describe.concurrent('TLS on the client port', () => {
     ).rejects.toThrow('alert protocol version');
     const plain = await fetch(`${url.replace('https', 'http')}/v1/status`);
     expect([plain.status, await plain.text()]).toEqual([400, expect.stringContaining('requires TLS; use https://')]);
+  });
+
+  it('finishes the read of a client that has ended its side', async (test) => {
+    const { url } = await start(test, tlsVariables('CLIENT', own));
+    await httpsCall(`${url}/v1/kv/missing`, { ca });
+    const socket = connectTls({ host: '127.0.0.1', port: Number(new URL(url).port), ca });
+    await once(socket, 'secureConnect');
+    expect(await text(socket.end('GET /v1/kv/missing HTTP/1.1\r\nHost: node\r\n\r\n'))).toMatch(/^HTTP\/1.1 404/);
   });
 
   it('demands a valid client certificate once a CA is given', async (test) => {

@@ -52,7 +52,11 @@ export function keepWritableAfterEnd(socket: Socket & SocketInternals, isWanted:
   const { server } = socket;
   if (typeof server?.httpAllowHalfOpen !== 'boolean')
     return warnOnce('httpAllowHalfOpen', 'a client that ends its side of a connection may get no response');
-  socket.prependListener('end', () => (server.httpAllowHalfOpen = isWanted()));
+  socket.prependListener('end', () => {
+    server.httpAllowHalfOpen = isWanted();
+    // A TLS socket would end itself.
+    socket.allowHalfOpen ||= server.httpAllowHalfOpen;
+  });
   socket.on('end', () => (server.httpAllowHalfOpen = false));
 }
 
