@@ -67,9 +67,10 @@ it('reports a pair and a frozen standby, and lets the processes stop one at a ti
 
 it('counts no standby once the store is corrupt, and still exports the data', async () => {
   const { url } = await createManagedDatabase();
-  const active = await PairProcess.start(url, { LATCHKEY_VERIFY_INTERVAL_MS: '1000' });
-  const standby = await PairProcess.start(url);
-  await cli('config set shop/limit 7', active);
+  const settings = { LATCHKEY_VERIFY_INTERVAL_MS: '1000', LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey('a') };
+  const active = await PairProcess.start(url, settings);
+  const standby = await PairProcess.start(url, settings);
+  await cli('config set shop/pin 7 --secret', active);
   await cli('kv put stock 12', active);
   // A backup saves a checkpoint.
   await textOf(active, '/v1/backup');
@@ -79,8 +80,12 @@ it('counts no standby once the store is corrupt, and still exports the data', as
   expect(await verdict.json()).toMatchObject({ safe: false, reason: `${nameOf(standby)} would load a corrupt store` });
   const report = await cli('doctor', active);
   expect(report).not.toContain('can take over');
-  expect(await cli('config export shop --format json', active)).toMatch(/"limit": 7.*exit 0/s);
+  expect(await cli('config list shop --reveal --json', active)).toMatch(
+    /^(?=.*"secret": ?true).*"value": ?"?7.*exit 0/s,
+  );
   expect(await cli('kv range  --json', active)).toMatch(/"stock".*"12".*exit 0/s);
+  await active.program.stop();
+  await expect.poll(() => textOf(standby, '/readyz')).toContain('restore a backup');
 });
 
 it.each(outsideGate(['the database']))('says that no process serves without %s', async () => {

@@ -108,6 +108,8 @@ export class NodeStatus {
     if (phase === 'removed') return 'this node was removed from the cluster';
     if (storeTrouble !== null) return `this node cannot use its database at the moment: ${storeTrouble}`;
     if (phase === 'rejoining' && rejoining !== null) {
+      if (this.processes && rejoining === 'corrupt')
+        return `${REJOIN_REASONS[rejoining]}, and no other node has a copy; restore a backup`;
       return `${REJOIN_REASONS[rejoining]}: waiting for the leader to let it rejoin with an empty store`;
     }
     if (status.isRestoring) return LOADING;
