@@ -306,7 +306,7 @@ export default {
       severity: 'error',
       // Instructions are counted in one process.
       from: { path: '^(apps/cli|tools/(bench|demo))/', pathNot: '^tools/bench/src/instructions/counted/' },
-      to: { path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|tls|job-status)/))' },
+      to: { path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|compile-cache|tls|job-status)/))' },
     },
     {
       name: 'adapters-chosen-in-one-place',

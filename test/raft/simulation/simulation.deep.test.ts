@@ -39,9 +39,7 @@ describe('simulated clusters', () => {
 });
 
 // Each mutant reverts a fix, and also has a direct test. Drop a seed when a change of timing keeps it from reaching its bug.
-it.for([
-  ['first-start-across-a-partition', '--seed 911307 --seconds 4 --profile stores'],
-] as const)(
+it.for([['first-start-across-a-partition', '--seed 911307 --seconds 4 --profile stores']] as const)(
   'the seed that found %s fails with that mutant, and passes without',
   async ([mutant, options], { signal }) => {
     expect((await runSimulator(options, signal)).stdout).toContain('failed: none');
