@@ -116,7 +116,9 @@ describe.concurrent('what a client may do through a standby', () => {
     const agent = new Agent({ keepAlive: true });
     const read = async ({ url }: TestFront, options = {}): Promise<unknown> =>
       (await exchange(`${url}/v1/kv?prefix=`, { headers, ...options })).status;
-    await test.expect.poll(() => read(standby, { agent })).toBe(200);
+    // A node that is still installing the token serves a request, but does not keep its connection.
+    const readTwice = async (): Promise<unknown> => [await read(standby, { agent }), await read(standby, { agent })];
+    await test.expect.poll(readTwice).toEqual([200, 200]);
     test
       .expect([await read(active), await read(standby), await read(standby, { agent })])
       .toEqual([refusal, refusal, 200]);
