@@ -31,7 +31,9 @@ export type ReplicaOptions<Outcome> = MemberOptions & {
 export type ReplicaStatus = Pick<DriverStatus, 'role' | 'leaderId' | 'commitIndex' | 'appliedIndex' | 'phase'>;
 
 /** One member of a cluster that replicates the application's own state machine. */
-export type Replica<Outcome> = Pick<Driver<Outcome>, 'readBarrier' | 'stop'> & {
+export type Replica<Outcome> = Pick<Driver<Outcome>, 'stop'> & {
+  /** Resolves once this node has applied all that was committed before the call. @throws ReplicaError NO_LEADER, SHUTTING_DOWN */
+  readBarrier(this: void): ReturnType<Driver<Outcome>['readBarrier']>;
   /** Replicates `command`, through the leader, and returns what `apply` returned for it on this node. @throws ReplicaError */
   propose(command: Uint8Array): Promise<Outcome>;
   status(): ReplicaStatus;
