@@ -48,6 +48,12 @@ describe('the folder for compiled code', () => {
     expect(cacheFolder(home, ENTRY, blocks * bsize)).toBeNull();
   });
 
+  it('makes a missing ~/.cache private, because other programs will use it', () => {
+    const cacheHome = join(newHome(), '.cache');
+    cacheFolder(cacheHome, ENTRY);
+    expect(fs.statSync(cacheHome).mode & 0o777).toBe(0o700);
+  });
+
   it('is not a link to another folder, whose contents it would remove', () => {
     const home = newHome();
     fs.symlinkSync(newHome(), join(home, 'latchkey-compiled'));

@@ -19,9 +19,8 @@ export function cacheFolder(cacheHome: string, entry: URL, minFreeBytes = MIN_FR
   // Windows has no owners or modes to check.
   const user = process.geteuid?.();
   if (user === undefined || !isAbsolute(cacheHome)) return null;
-  // `latchkey up` as root keeps Postgres here for another user, who must be able to pass through.
-  const home = existsSync(cacheHome) ? cacheHome : makeIn(dirname(cacheHome), basename(cacheHome), 0o755, user);
-  const root = home === null ? null : makeIn(home, 'latchkey-compiled', 0o700, user);
+  const home = existsSync(cacheHome) ? cacheHome : makeIn(dirname(cacheHome), basename(cacheHome), user);
+  const root = home === null ? null : makeIn(home, 'latchkey-compiled', user);
   if (root === null) return null;
   const stats = lstatSync(root);
   if (!stats.isDirectory() || stats.uid !== user || (stats.mode & OPEN_TO_OTHERS) !== 0) return null;
@@ -38,11 +37,11 @@ export function cacheFolder(cacheHome: string, entry: URL, minFreeBytes = MIN_FR
 }
 
 /** Makes nothing in another user's folder, such as the home that `sudo -E` keeps. */
-function makeIn(parent: string, name: string, mode: number, user: number): string | null {
+function makeIn(parent: string, name: string, user: number): string | null {
   const resolved = realpathSync.native(parent);
   if (!isProtected(resolved, user)) return null;
   const path = join(resolved, name);
-  if (!existsSync(path)) mkdirSync(path, mode);
+  if (!existsSync(path)) mkdirSync(path, 0o700);
   return path;
 }
 
