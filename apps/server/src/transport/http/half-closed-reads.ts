@@ -5,7 +5,7 @@ import { keepWritableAfterEnd } from './node-internals.js';
 /** A client that has gone looks the same, so its watch or long poll must not go on. */
 const GRACE_MS = 1_000;
 
-type LastResponses = { read?: ServerResponse; write?: ServerResponse };
+type LastResponses = { read?: ServerResponse; write?: ServerResponse | null };
 const lastResponses = new WeakMap<Socket, LastResponses>();
 
 /**
@@ -14,6 +14,8 @@ const lastResponses = new WeakMap<Socket, LastResponses>();
  */
 export function finishReadsAfterEnd({ socket, method }: IncomingMessage, response: ServerResponse): void {
   const last = lastResponses.get(socket) ?? follow(socket);
+  // A finished write would keep its request in memory for as long as the connection goes on reading.
+  if (last.write?.writableEnded === true) last.write = null;
   if (method === 'GET' || method === 'HEAD') last.read = response;
   else last.write = response;
 }
