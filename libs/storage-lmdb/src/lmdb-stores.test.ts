@@ -182,7 +182,7 @@ describe('the verifier', () => {
   it('finds a missing row, as does a view', async () => {
     const stores = await write(await load(), 1);
     const environment = openEnvironment(path('state.mdb'));
-    for (const key of environment.getKeys()) if (Buffer.from(key).includes('key 107')) await environment.remove(key);
+    for (const key of environment.getKeys()) if (key.includes('key 107')) await environment.remove(key);
     await environment.close();
     await expect(verify(stores)).rejects.toThrow('its 39 rows are not the 40 rows');
     await expect(rowsOf(stores)).rejects.toThrow('its 39 rows are not the 40 rows');

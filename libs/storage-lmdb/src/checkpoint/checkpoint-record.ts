@@ -20,7 +20,7 @@ export function emptyTotals(): RowTotals {
   return { rowCount: 0, checksumSum: 0 };
 }
 
-export function tally(totals: RowTotals, row: StoredRecord<Uint8Array>, sign: 1 | -1): void {
+export function tally(totals: RowTotals, row: StoredRecord, sign: 1 | -1): void {
   totals.rowCount += sign;
   totals.checksumSum = (totals.checksumSum + sign * row.checksum) >>> 0;
 }

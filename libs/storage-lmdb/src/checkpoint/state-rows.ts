@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { StateRow } from '@latchkey/replica';
 import type { RecordFile, Snapshot } from '../file/record-file.js';
-import { bufferOf, bytesFrom, record, type KeyRange, type StoredRecord } from '../file/records.js';
+import { bytesFrom, record, type KeyRange, type StoredRecord } from '../file/records.js';
 import { corruption } from '../file/store-errors.js';
 import { emptyTotals, tally, type RowTotals } from './checkpoint-record.js';
 import { rowRange, type Generation } from './generation.js';
@@ -32,15 +32,10 @@ export class RowCodec {
   }
 
   decode(found: StoredRecord): StateRow {
-    return this.decodePlain(bytesFrom(found.key, 0), bytesFrom(found.value, 0));
-  }
-
-  /** As `decode`, for a key and a value that are not Buffers. */
-  decodePlain(storedKey: Uint8Array, value: Uint8Array): StateRow {
-    const key = storedKey.subarray(this.range.start.length);
-    if (key.length <= MAX_INLINE_KEY_BYTES) return { key, value };
-    const keyLength = bufferOf(value).readUInt32BE();
-    const bytes = value.subarray(KEY_LENGTH_BYTES);
+    const key = bytesFrom(found.key, this.range.start.length);
+    if (key.length <= MAX_INLINE_KEY_BYTES) return { key, value: bytesFrom(found.value, 0) };
+    const keyLength = found.value.readUInt32BE();
+    const bytes = bytesFrom(found.value, KEY_LENGTH_BYTES);
     return { key: bytes.subarray(0, keyLength), value: bytes.subarray(keyLength) };
   }
 }
@@ -66,11 +61,10 @@ export class RowCursor {
     let byteCount = 0;
     let next: Buffer | null = null;
     this.file.scan({ ...this.source, start: this.next, end: this.codec.range.end }, (found) => {
-      const row = this.codec.decodePlain(found.key, found.value);
+      const row = this.codec.decode(found);
       const previous = rows.at(-1);
       if (previous !== undefined && byteCount >= maxBytes && !areOrderedByHash(previous, row)) {
-        // A copy, because lmdb-js keeps a range's start until a full collection, and a view would keep the whole page.
-        next = Buffer.from(found.key);
+        next = found.key;
         return false;
       }
       rows.push(row);

@@ -1,12 +1,12 @@
+import { Buffer } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { link, mkdir, open as openFile, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { open, type RootDatabase, type RootDatabaseOptionsWithPath } from 'lmdb';
 import { PAGE_BYTES } from './file-structure.js';
-import { pooledCopy } from './pooled-copies.js';
 
-export type Environment = RootDatabase<Uint8Array, Uint8Array>;
+export type Environment = RootDatabase<Buffer, Buffer>;
 export type OpenOptions = { readonly readOnly?: boolean };
 
 /** Address space, not memory or disk. LMDB grows the map when the file outgrows it. */
@@ -14,11 +14,17 @@ const INITIAL_MAP_BYTES = 2 ** 30;
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
 
+function pooledCopy(source: Uint8Array, start: number, end: number): Buffer {
+  const copy = Buffer.allocUnsafe(end - start);
+  copy.set(source.subarray(start, end));
+  return copy;
+}
+
 /** Stores the same bytes as the encoding `binary`, which allocates an ArrayBuffer for each key and value that it reads. */
 const POOLED_BINARY = {
-  encoder: { encode: (value: Uint8Array) => value, decode: (bytes: Uint8Array) => pooledCopy(bytes, 0, bytes.length) },
+  encoder: { encode: (value: Buffer) => value, decode: (bytes: Uint8Array) => pooledCopy(bytes, 0, bytes.length) },
   keyEncoder: {
-    writeKey(key: Uint8Array, target: Uint8Array, start: number): number {
+    writeKey(key: Buffer, target: Buffer, start: number): number {
       target.set(key, start);
       return start + key.length;
     },
@@ -27,7 +33,7 @@ const POOLED_BINARY = {
 };
 
 export function openEnvironment(path: string, options?: OpenOptions): Environment {
-  return open<Uint8Array, Uint8Array>({ ...environmentOptions(path, options), ...POOLED_BINARY });
+  return open<Buffer, Buffer>({ ...environmentOptions(path, options), ...POOLED_BINARY });
 }
 
 export function environmentOptions(path: string, { readOnly = false }: OpenOptions = {}): RootDatabaseOptionsWithPath {

@@ -18,7 +18,6 @@ const BRANCH_PAGE = 1;
 const LEAF_PAGE = 2;
 const OVERFLOW_NODE = 1;
 const PAGE_NUMBER_BYTES = 6;
-const MAX_PAGES_PER_READ = 32;
 const NO_PAGE = 2 ** (8 * PAGE_NUMBER_BYTES) - 1;
 const HAS_KNOWN_LAYOUT = process.arch === 'x64' || process.arch === 'arm64';
 
@@ -77,32 +76,16 @@ function readHeader(descriptor: number): Buffer {
 function checkTrees(file: OpenFile, header: Buffer): void {
   requireSize(file, header.length);
   const meta = latestMeta(header);
-  let level = [META.freeRoot, META.mainRoot].map((at) => pageNumberAt(meta, at)).filter((root) => root !== NO_PAGE);
+  const pending = [META.freeRoot, META.mainRoot].map((at) => pageNumberAt(meta, at)).filter((root) => root !== NO_PAGE);
   const visited = new Set<number>();
-  while (level.length > 0) {
-    const next: number[] = [];
-    readPages(file, level, (page, number) => {
-      const children = visited.has(number) || pageNumberAt(page, 0) !== number ? null : childrenOf(file, page);
-      if (children === null) throw new StructureError(`page ${number} is malformed`);
-      visited.add(number);
-      next.push(...children);
-    });
-    level = next;
-  }
-}
-
-/** Reads in the order of the file, and neighbouring pages at once. A page is valid only during its visit. */
-function readPages(file: OpenFile, numbers: readonly number[], visit: (page: Buffer, number: number) => void): void {
-  const sorted = Float64Array.from(numbers).sort();
-  const run = Buffer.alloc(MAX_PAGES_PER_READ * PAGE_BYTES);
-  for (let index = 0, first = sorted[0]; first !== undefined; first = sorted[index]) {
-    let count = 1;
-    while (count < MAX_PAGES_PER_READ && sorted[index + count] === first + count) count += 1;
-    requireSize(file, (first + count) * PAGE_BYTES);
-    readSync(file.descriptor, run, 0, count * PAGE_BYTES, first * PAGE_BYTES);
-    for (let page = 0; page < count; page += 1)
-      visit(run.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES), first + page);
-    index += count;
+  const page = Buffer.alloc(PAGE_BYTES);
+  for (let number = pending.pop(); number !== undefined; number = pending.pop()) {
+    requireSize(file, (number + 1) * PAGE_BYTES);
+    readSync(file.descriptor, page, 0, PAGE_BYTES, number * PAGE_BYTES);
+    const children = visited.has(number) || pageNumberAt(page, 0) !== number ? null : childrenOf(file, page);
+    if (children === null) throw new StructureError(`page ${number} is malformed`);
+    visited.add(number);
+    pending.push(...children);
   }
 }
 

@@ -7,7 +7,7 @@ import { openEnvironment, type Environment, type OpenOptions } from './environme
 import { FileGuard } from './file-guard.js';
 import { gather } from './gather-changes.js';
 import { commitOnThread } from './large-commit.js';
-import { bufferOf, bytesOf, record, type Change, type KeyRange, type StoredRecord } from './records.js';
+import { bytesOf, record, type Change, type KeyRange, type StoredRecord } from './records.js';
 import { corruption, messageOf, panic, rollback } from './store-errors.js';
 import { UseMeter } from './use-meter.js';
 
@@ -106,7 +106,7 @@ export class RecordFile {
 
   get(key: Buffer): StoredRecord | null {
     const entry = this.reading(() => this.environment.getEntry(key));
-    return entry === undefined ? null : this.verified(key, bufferOf(entry.value), entry.version);
+    return entry === undefined ? null : this.verified(key, entry);
   }
 
   getJson(key: Buffer): unknown {
@@ -114,11 +114,11 @@ export class RecordFile {
     return found === null ? null : JSON.parse(found.value.toString());
   }
 
-  /** Visits records in key order until `visit` returns false. They are plain arrays, which cost less than Buffers. */
-  scan(range: KeyRange & Partial<Snapshot>, visit: (found: StoredRecord<Uint8Array>) => boolean): void {
+  /** Visits records in key order until `visit` returns false. */
+  scan(range: KeyRange & Partial<Snapshot>, visit: (found: StoredRecord) => boolean): void {
     this.reading(() => {
       for (const entry of this.environment.getRange({ ...range, versions: true })) {
-        if (!visit(this.verified(entry.key, entry.value, entry.version))) return;
+        if (!visit(this.verified(entry.key, entry))) return;
       }
     });
   }
@@ -195,7 +195,7 @@ export class RecordFile {
         const keys = garbage().flatMap((range) =>
           this.reading(() => [...this.environment.getKeys({ ...range, limit: MAX_DELETES_PER_COMMIT })]),
         );
-        if (keys.length > 0) await this.commit(keys.map((key) => ({ key: bufferOf(key), value: null })));
+        if (keys.length > 0) await this.commit(keys.map((key) => ({ key, value: null })));
         return keys.length >= MAX_DELETES_PER_COMMIT;
       });
     }
@@ -234,11 +234,11 @@ export class RecordFile {
     });
   }
 
-  private verified<Bytes extends Uint8Array>(key: Bytes, value: Bytes, checksum?: number): StoredRecord<Bytes> {
-    const found = record(key, value);
-    this.meter?.add(key.length + value.length);
-    if (found.checksum === checksum) return found;
-    throw corruption(this.path, `checksum mismatch in record 0x${bufferOf(key).toString('hex', 0, SHOWN_KEY_BYTES)}`);
+  private verified(key: Buffer, entry: { readonly value: Buffer; readonly version?: number }): StoredRecord {
+    const found = record(key, entry.value);
+    this.meter?.add(key.length + entry.value.length);
+    if (found.checksum === entry.version) return found;
+    throw corruption(this.path, `checksum mismatch in record 0x${key.toString('hex', 0, SHOWN_KEY_BYTES)}`);
   }
 
   private reading<Result>(read: () => Result): Result {
