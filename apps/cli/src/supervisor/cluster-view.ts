@@ -13,11 +13,7 @@ const REFUSED: NodeView = { role: 'unknown', term: 0, leaderId: null };
 export const needsToken = ({ nodes }: ClusterView): boolean => [...nodes.values()].includes(REFUSED);
 
 const REQUEST_TIMEOUT_MS = 1_000;
-const MIN_POLL_MS = 60;
-const MAX_POLL_MS = 500;
-/** Polls take CPU from nodes that load a large store, so the pause is this share of the wait so far. */
-const POLL_SHARE = 0.03;
-const NO_VIEW: ClusterView = { leaderId: null, nodes: new Map() };
+const POLL_MS = 60;
 const TELL_AGAIN_MS = 15_000;
 
 type Endpoint = { readonly id: string; readonly url: string };
@@ -55,13 +51,12 @@ export type AwaitedCluster = {
  */
 export async function waitForCluster(cluster: AwaitedCluster, signal: AbortSignal): Promise<ClusterView | null> {
   let servesSinceMs: number | null = null;
-  const startMs = performance.now();
-  let toldAtMs = startMs;
+  let toldAtMs = performance.now();
   while (!signal.aborted) {
     const endpoints = cluster.endpoints();
     // Readiness first: only a node that has caught up knows whether the token is still valid.
     const ready = await Promise.all(endpoints.map(({ url }) => isReady(cluster, url)));
-    const view = ready.includes(true) ? await viewCluster(cluster, endpoints) : NO_VIEW;
+    const view = await viewCluster(cluster, endpoints);
     const missing = endpoints
       .filter(({ id }, at) => ready[at] !== true || view.nodes.get(id) === null)
       .map(({ id }) => id);
@@ -75,7 +70,7 @@ export async function waitForCluster(cluster: AwaitedCluster, signal: AbortSigna
       toldAtMs = nowMs;
       cluster.onWaiting(missing);
     }
-    await delay(Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, POLL_SHARE * (nowMs - startMs))));
+    await delay(POLL_MS);
   }
   return null;
 }
