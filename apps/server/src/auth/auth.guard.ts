@@ -14,8 +14,6 @@ import { Reflector } from '@nestjs/core';
 import { ApiSecurity } from '@nestjs/swagger';
 import type { FastifyRequest } from 'fastify';
 import { ANONYMOUS, WireError, type Principal } from '@latchkey/node-service';
-import { andThen } from '@latchkey/scheduler';
-import { requestOf } from '../transport/http/route-parameters.js';
 import { ClientAdmission } from './client-admission.js';
 
 export const EXEMPTION = 'latchkey:exemption';
@@ -34,10 +32,10 @@ export const OwnGuard = (guard: Type<CanActivate>): MethodDecorator =>
 export const Unthrottled = (): CustomDecorator => SetMetadata(EXEMPTION, 'unthrottled');
 
 /** The request's principal, for the node service to authorize. */
-export const Caller = createParamDecorator((_data: unknown, context: ExecutionContext): Principal => {
-  const request: AuthenticatedRequest = requestOf(context);
-  return request.principal ?? ANONYMOUS;
-});
+export const Caller = createParamDecorator(
+  (_data: unknown, context: ExecutionContext): Principal =>
+    context.switchToHttp().getRequest<AuthenticatedRequest>().principal ?? ANONYMOUS,
+);
 
 /** Authenticates every route that is not `@Public()` or `@OwnGuard()`. A guard sees the matched handler, so no spelling of a path can avoid it. */
 @Injectable()
@@ -47,17 +45,16 @@ export class AuthGuard implements CanActivate {
     @Inject(ClientAdmission) private readonly admission: ClientAdmission,
   ) {}
 
-  canActivate(context: ExecutionContext): boolean | Promise<boolean> {
+  async canActivate(context: ExecutionContext): Promise<boolean> {
     // Sockets authenticate in their handshake.
     if (context.getType() !== 'http') return true;
     const exemption: unknown = this.reflector.getAllAndOverride(EXEMPTION, [context.getHandler(), context.getClass()]);
     if (exemption === 'public' || exemption === 'ownGuard') return true;
-    const request: AuthenticatedRequest = requestOf(context);
-    return andThen(this.admission.admit(request.raw), ({ principal, slot }) => {
-      const refusal = slot.admit(exemption === 'unthrottled');
-      if (refusal !== null) throw new WireError(refusal);
-      request.principal = principal;
-      return true;
-    });
+    const request: AuthenticatedRequest = context.switchToHttp().getRequest();
+    const { principal, slot } = await this.admission.admit(request.raw);
+    const refusal = slot.admit(exemption === 'unthrottled');
+    if (refusal !== null) throw new WireError(refusal);
+    request.principal = principal;
+    return true;
   }
 }

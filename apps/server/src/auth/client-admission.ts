@@ -11,7 +11,6 @@ import {
   type NodeService,
   type Principal,
 } from '@latchkey/node-service';
-import { andThen } from '@latchkey/scheduler';
 import { NODE_SERVICE } from '../node/tokens.js';
 import { credentialsOf, TOKEN_HEADER } from './request-credentials.js';
 
@@ -49,19 +48,15 @@ export class ClientAdmission {
   }
 
   /**
-   * Returns at once for a credential that this node knows.
    * @param token from a socket's handshake; overrides the request's header
    * @throws WireError
    */
-  admit(request: IncomingMessage, token?: string): AdmittedClient | Promise<AdmittedClient> {
-    const { access } = this.service;
-    const credentials = token === undefined ? credentialsOf(request) : { token };
-    const claimed = principalOf(credentials);
-    return andThen(access.denial(claimed) === null ? claimed : access.authenticate(credentials), (principal) => {
-      const slot = this.slotOf(request.socket);
-      slot.identify(principal);
-      return { principal, slot };
-    });
+  async admit(request: IncomingMessage, token?: string): Promise<AdmittedClient> {
+    const credentials = credentialsOf(request);
+    const principal = await this.service.access.authenticate(token === undefined ? credentials : { token });
+    const slot = this.slotOf(request.socket);
+    slot.identify(principal);
+    return { principal, slot };
   }
 
   /** Authenticates a Socket.IO connection. Resolves to the error that a middleware refuses it with, if any. */

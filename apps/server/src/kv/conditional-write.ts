@@ -12,7 +12,7 @@ export function putKey(
 ): Promise<Json<'Written'>> {
   const ifRevision = precondition && onlyRevision(precondition);
   if (precondition === undefined || ifRevision !== undefined)
-    return requests.execute('put', { ifRevision, ...put }, { idempotencyKey });
+    return requests.execute('put', { ...put, ifRevision }, { idempotencyKey });
   const txn = conditionalTxn(put.key, { op: 'put', ...put }, precondition);
   return requests.execute('txn', txn, { idempotencyKey }).then(writeResult);
 }

@@ -120,10 +120,7 @@ export class ApiRequests {
 
   private checked(op: OperationName, fields: object): ClientRequest {
     const given: Record<string, unknown> = { op };
-    for (const name of Object.keys(fields)) {
-      const value: unknown = Reflect.get(fields, name);
-      if (value !== undefined) given[name] = value;
-    }
+    for (const [name, value] of Object.entries(fields)) if (value !== undefined) given[name] = value;
     const request = parseRequest(given, this.settings);
     if (request instanceof InvalidRequest) throw new WireError(request.body);
     return request;

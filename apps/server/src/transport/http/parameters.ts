@@ -1,12 +1,12 @@
 import { createParamDecorator, Headers, Inject, Injectable, Param, type PipeTransform } from '@nestjs/common';
 import { ApiHeader, ApiParam } from '@nestjs/swagger';
+import type { FastifyRequest } from 'fastify';
 import type { Principal } from '@latchkey/node-service';
 import { Caller } from '../../auth/auth.guard.js';
 import { ApiRequests } from '../api-requests.js';
 import type { WriteOptions } from '../write-options.js';
 import { preconditionOf } from './preconditions/entity-tags.js';
 import { ConditionalWrite } from './preconditions/preconditions.guard.js';
-import { requestOf } from './route-parameters.js';
 
 @Injectable()
 class CallerRequestsPipe implements PipeTransform<Principal, ApiRequests> {
@@ -50,7 +50,7 @@ export const LastEventId = (): ParameterDecorator =>
   described(Headers('last-event-id'), header('last-event-id', 'Resumes after this revision. Overrides fromRevision.'));
 
 const WriteHeaders = createParamDecorator((_data: unknown, context): WriteOptions => {
-  const { headers } = requestOf(context).raw;
+  const { headers } = context.switchToHttp().getRequest<FastifyRequest>().raw;
   return { precondition: preconditionOf(headers), idempotencyKey: headers['idempotency-key']?.toString() };
 });
 

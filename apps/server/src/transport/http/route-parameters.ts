@@ -26,9 +26,6 @@ export const StreamedReply = (): ParameterDecorator => recorded('reply', Res());
 export const parametersOf = (context: ExecutionContext): ReadonlySet<ParameterKind> =>
   kindsByHandler.get(context.getHandler()) ?? NONE;
 
-/** `switchToHttp` would add three new functions to the context on each call. */
-export const requestOf = (context: ExecutionContext): FastifyRequest => context.getArgByIndex(0);
-
 export const isRead = ({ method }: FastifyRequest): boolean => method === 'GET' || method === 'HEAD';
 
 /** Guards need to know what a route takes, and Nest has no public way to ask. */

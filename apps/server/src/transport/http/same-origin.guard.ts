@@ -1,7 +1,7 @@
 import { Inject, Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { mayBeFromPage, OriginPolicy } from '../../origins/origin-policy.js';
-import { isRead, requestOf } from './route-parameters.js';
+import { isRead } from './route-parameters.js';
 
 /**
  * The paths that any page may read, which expose no data. Health checkers often present themselves as browsers, and a
@@ -16,7 +16,7 @@ export class SameOriginGuard implements CanActivate {
 
   canActivate(context: ExecutionContext): boolean | Promise<boolean> {
     if (context.getType() !== 'http') return true;
-    const request = requestOf(context);
+    const request: FastifyRequest = context.switchToHttp().getRequest();
     return !mayBeFromPage(request.raw) || this.check(request);
   }
 

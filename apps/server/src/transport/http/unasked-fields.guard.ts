@@ -1,6 +1,7 @@
 import { Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
 import { notAnObject, unknownField } from '../dto.pipe.js';
-import { isRead, parametersOf, requestOf } from './route-parameters.js';
+import { isRead, parametersOf } from './route-parameters.js';
 
 /**
  * Refuses a write that has fields although its route declares none. If `lease` were ignored, `DELETE /v1/locks/nightly?lease=…` would
@@ -10,7 +11,7 @@ import { isRead, parametersOf, requestOf } from './route-parameters.js';
 export class UnaskedFieldsGuard implements CanActivate {
   canActivate(context: ExecutionContext): boolean {
     if (context.getType() !== 'http') return true;
-    const request = requestOf(context);
+    const request: FastifyRequest = context.switchToHttp().getRequest();
     if (isRead(request)) return true;
     const parameters = parametersOf(context);
     // Some HTTP libraries send `null` for "no body".

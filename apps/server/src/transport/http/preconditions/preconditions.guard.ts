@@ -1,8 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Inject, Injectable, SetMetadata, type CanActivate, type ExecutionContext } from '@nestjs/common';
 import { Reflector } from '@nestjs/core';
+import type { FastifyRequest } from 'fastify';
 import { wireError } from '@latchkey/node-service';
-import { isRead, parametersOf, requestOf } from '../route-parameters.js';
+import { isRead, parametersOf } from '../route-parameters.js';
 
 const CONDITIONAL_WRITE = Symbol('conditional write');
 
@@ -16,9 +17,8 @@ export class PreconditionsGuard implements CanActivate {
 
   canActivate(context: ExecutionContext): boolean {
     if (context.getType() !== 'http') return true;
-    const request = requestOf(context);
+    const request: FastifyRequest = context.switchToHttp().getRequest();
     const { headers } = request.raw;
-    if (!Object.keys(headers).some((name) => name.startsWith('if-'))) return true;
     // If-Match takes precedence over the date (§13.1.4).
     if (headers['if-match'] === undefined) refuse(headers, 'If-Unmodified-Since');
     if (!isRead(request)) {
