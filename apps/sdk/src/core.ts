@@ -20,6 +20,7 @@ export { decodeText, readTls, readToken } from './credentials/read-credentials.j
 export { hangUpHint, tlsFailure } from './credentials/tls-failure.js';
 export type { LatchkeyErrorCode } from './errors/latchkey-error.js';
 export { hasCode, LatchkeyError, throttleDelayMs } from './errors/latchkey-error.js';
+export { rangeAfter } from './kv/key-range.js';
 export { Latchkey } from './latchkey.js';
 export type { Lock } from './locks/lock.js';
 export type { Clock, Timer } from './ports/clock.js';
