@@ -175,7 +175,7 @@ function attachReports(
   const logger = loggers.part('node');
   const keysInUse = (): ReadonlySet<string> => node.unreadableSecrets.keysInUse();
   const isReady = (): boolean => node.isReady;
-  const isStoreCorrupt = (): boolean => (node.scrubber?.damagedPasses ?? 0) > 0;
+  const isStoreCorrupt = (): boolean => node.corruptionFoundBy !== null;
   const processes = standbys
     ? new ProcessHealth({ standbys, reader: node.state.reader, keysInUse, isReady, isStoreCorrupt, clock })
     : null;

@@ -107,6 +107,29 @@ describe('latchkey doctor', () => {
     await expect.poll(() => findingsOf(url)).toContain('error disk n1: a scrub found its store corrupt');
   });
 
+  it.for([0, 1])('finds damage that a backup met after %i pages, and warns before a stop', async (goodPages, test) => {
+    const storage = await storageWith((stores) => {
+      const open = stores.checkpoints.openView.bind(stores.checkpoints);
+      stores.checkpoints.openView = async () => {
+        const view = await open();
+        if (view === null) return null;
+        let pages = 0;
+        const nextPage = (maxBytes: number) =>
+          pages++ < goodPages ? view.nextPage(maxBytes) : Promise.reject(new LogStoreError('corrupt', 'bad'));
+        return { meta: view.meta, nextPage, close: () => view.close() };
+      };
+      return stores;
+    });
+    const { url } = await start(test, {}, { ...storage, verifyIntervalMs: 0 });
+    expect((await runCli([url], ['wait-safe-to-stop'])).stdout).not.toContain('corrupt');
+    expect((await runCli([url], ['backup', join(awkwardDirectory(), 'b')])).code).not.toBe(0);
+    expect(await findingsOf(url)).toContain('error disk n1: a read found its store corrupt');
+    expect(await runCli([url], ['wait-safe-to-stop'])).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('its store is corrupt'),
+    });
+  });
+
   it('does not pass a store that it could not test', async (test) => {
     const storage = await storageWith((stores) => ({
       ...stores,

@@ -80,10 +80,11 @@ it('counts no standby once the store is corrupt, and still exports the data', as
   expect(await verdict.json()).toMatchObject({ safe: false, reason: `${nameOf(standby)} would load a corrupt store` });
   const report = await cli('doctor', active);
   expect(report).not.toContain('can take over');
+  expect(report).toContain('Stop it now');
   expect(await cli('config list shop --reveal --json', active)).toMatch(
     /^(?=.*"secret": ?true).*"value": ?"?7.*exit 0/s,
   );
-  expect(await cli('kv range  --json', active)).toMatch(/"stock".*"12".*exit 0/s);
+  expect(await cli('kv range  --all --json', active)).toMatch(/"stock".*"12".*exit 0/s);
   await active.program.stop();
   await expect.poll(() => textOf(standby, '/readyz')).toContain('restore a backup');
 });

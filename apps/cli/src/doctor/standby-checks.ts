@@ -10,9 +10,16 @@ export function checkStandbys({ newest }: Evidence): Finding[] {
   if (newest?.standby === undefined || newest.leaderId === null) return [];
   const { processes, toleratedProcessFailures } = newest.standby;
   const active = processes.find(({ role }) => role === 'active');
+  const isStoreCorrupt = newest.warnings?.some(({ code }) => code === 'STORE_CORRUPT') === true;
   return processes.flatMap(({ name, role, liveness, stopping, problem, reachesActive }) => {
     const isReplaced = liveness === 'absent' && toleratedProcessFailures > 0;
     if (role === 'active' || stopping || isReplaced) return [];
+    if (problem !== null && isStoreCorrupt)
+      return warning(
+        [name],
+        `${name} cannot take over: it ${problem}`,
+        'Stop it now. It still tries to take over, which would end the only good copy of the data.',
+      );
     if (problem !== null)
       return warning(
         [name],

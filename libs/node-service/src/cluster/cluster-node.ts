@@ -1,9 +1,9 @@
 import type { NodeId } from '@latchkey/raft';
 import {
+  LogStoreError,
   ReplicaError,
   type CheckpointView,
   type Clock,
-  type LogStoreError,
   type PeerTransport,
   type Replica,
   type ReplicaOptions,
@@ -99,6 +99,7 @@ export class ClusterNode {
   private readonly periodicCheckpoints: PeriodicCheckpoints;
   /** Null if the store has no verifier. */
   readonly scrubber: StoreScrubber | null;
+  private hasReadCorruptData = false;
   private caughtUp = false;
   private caughtUpOnce = false;
   private leaderLosses = 0;
@@ -207,8 +208,25 @@ export class ClusterNode {
   }
 
   /** The rows of the latest checkpoint, which must be closed; null when there is none. @throws LogStoreError */
-  openCheckpoint(): Promise<CheckpointView | null> {
-    return this.parts.stores.checkpoints.openView();
+  async openCheckpoint(): Promise<CheckpointView | null> {
+    const noted = async <Result>(read: () => Promise<Result>): Promise<Result> => {
+      try {
+        return await read();
+      } catch (error) {
+        // Only the scrub goes on to stop the node, which a failed backup should not do.
+        if (error instanceof LogStoreError && error.code === 'corrupt') this.noteCorruption(error);
+        throw error;
+      }
+    };
+    const view = await noted(() => this.parts.stores.checkpoints.openView());
+    if (view === null) return null;
+    return { meta: view.meta, nextPage: (maxBytes) => noted(() => view.nextPage(maxBytes)), close: () => view.close() };
+  }
+
+  /** What has found the store corrupt since this process started, if anything has. */
+  get corruptionFoundBy(): 'scrub' | 'read' | null {
+    if ((this.scrubber?.damagedPasses ?? 0) > 0) return 'scrub';
+    return this.hasReadCorruptData ? 'read' : null;
   }
 
   /** See `CheckpointStore.readRows`. @throws LogStoreError */
@@ -226,8 +244,13 @@ export class ClusterNode {
 
   /** Call when a row that was read differs from what was written. */
   foundCorrupt(error: LogStoreError): void {
-    this.parts.logger.error('database corruption detected', { error: error.message });
+    this.noteCorruption(error);
     this.replica.storeFoundCorrupt(error);
+  }
+
+  private noteCorruption(error: LogStoreError): void {
+    this.hasReadCorruptData = true;
+    this.parts.logger.error('database corruption detected', { error: error.message });
   }
 
   /**

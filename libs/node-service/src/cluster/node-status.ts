@@ -86,7 +86,7 @@ export class NodeStatus {
       ...coded('STORE_FAILING', [...this.node.writeTest.problems(), ...this.node.storeFailures.problems()]),
       ...coded(
         'STORE_CORRUPT',
-        (this.node.scrubber?.damagedPasses ?? 0) > 0 ? ['a scrub found its store corrupt'] : [],
+        this.node.corruptionFoundBy === null ? [] : [`a ${this.node.corruptionFoundBy} found its store corrupt`],
       ),
       ...coded('SECRETS_UNREADABLE', this.node.hasCaughtUp ? this.node.unreadableSecrets.problems() : []),
       ...coded('ENCRYPTION_KEYS_DIFFER', missingPeerKeys(this.node.peers, this.node.replica.status().connectedPeers)),

@@ -11,6 +11,7 @@ export const WAITING_MS = 5_000;
 export const STOPPING_MS = 60_000;
 /** A wait that has begun outlasts a peer's pause or restart of this length, although the majority is lost meanwhile. */
 const RECOVERY_MS = 15_000;
+const ONLY_COPY = 'but its store is corrupt, so save its data first (see STORE_CORRUPT)';
 
 type SafeStopParts = {
   readonly node: ClusterNode;
@@ -97,7 +98,9 @@ export class SafeStop {
     // A node that has just lost all its peers still names a leader for a moment. That does not show that it was needed.
     if (safe) this.neededAtMs = -Infinity;
     else if (members.some(({ id, connected }) => connected && id !== nodeId)) this.neededAtMs = nowMs;
-    return { safe, reason };
+    // Waiting cannot repair a store, and the restore that does needs this stop.
+    const hasOnlyCopy = voters.length === 1 && voters[0]?.id === nodeId && node.corruptionFoundBy !== null;
+    return { safe, reason: hasOnlyCopy ? `${reason}; ${ONLY_COPY}` : reason };
   }
 }
 
