@@ -10,13 +10,21 @@ const BLOCK_SIZE = 5_000;
 const BLOCK_START = 12_000 + (Number(process.env['VITEST_POOL_ID'] ?? 0) % BLOCKS) * BLOCK_SIZE;
 const MAX_ATTEMPTS = 200;
 
-let offset = randomInt(BLOCK_SIZE);
+let share = { start: BLOCK_START, size: BLOCK_SIZE };
+let offset = randomInt(share.size);
+
+/** Keeps this process to one of `count` parts of its block. Processes that start servers together would find the same ports free. */
+export function takePortShare(index: number, count: number): void {
+  const size = Math.floor(BLOCK_SIZE / count);
+  share = { start: BLOCK_START + index * size, size };
+  offset = randomInt(size);
+}
 
 /** Consecutive ports of 127.0.0.1 that were free a moment ago. @param preferred the first port to try */
 export async function freePorts(count: number, preferred?: number): Promise<readonly [number, ...number[]]> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
-    if (offset + count > BLOCK_SIZE) offset = 0;
-    const first = preferred === undefined ? BLOCK_START + offset : preferred + attempt * count;
+    if (offset + count > share.size) offset = 0;
+    const first = preferred === undefined ? share.start + offset : preferred + attempt * count;
     offset += count;
     const ports = [first, ...Array.from({ length: count - 1 }, (_, index) => first + 1 + index)] as const;
     if ((await Promise.all(ports.map(isPortFree))).every(Boolean)) return ports;

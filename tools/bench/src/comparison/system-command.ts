@@ -1,8 +1,9 @@
 import { Command } from 'commander';
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { takePortShare } from '../../../../test/support/launcher/free-ports.js';
 import { ALL_SYSTEMS } from '../peers/all-systems.js';
-import type { Cluster } from '../peers/system.js';
+import { SYSTEM_NAMES, type Cluster } from '../peers/system.js';
 import { KeySpace } from './bench-data.js';
 import type { Sample } from './quantity.js';
 import { SYSTEM_COMMAND, type Step, type StepResult, type SystemPlan } from './system-process.js';
@@ -18,6 +19,7 @@ export function systemCommand(): Command {
 }
 
 async function serve(plan: SystemPlan): Promise<void> {
+  takePortShare(SYSTEM_NAMES.indexOf(plan.system), SYSTEM_NAMES.length);
   const directory = mkdtempSync(join(plan.dataFolder, `bench-${plan.system}-`));
   chmodSync(directory, DIRECTORY_MODE);
   const cluster = await ALL_SYSTEMS[plan.system].create(directory, { isBulkLoaded: plan.stage === 'large' });

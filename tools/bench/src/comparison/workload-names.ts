@@ -15,7 +15,7 @@ export const WORKLOAD_NAMES = {
   reader: 'read-only client',
   restart: (keys: number) => `restart with ${keys.toLocaleString('en-US')} keys`,
   idle: 'idle',
-  memory: 'after load',
+  memory: 'under load',
   loaded: 'right after 15 puts on each key',
   rested: 'at rest, after 15 puts on each key',
 } as const;
