@@ -72,7 +72,7 @@ export const SERVER_MUTANTS = [
     id: 'http-put-ignores-revision',
     breaks: 'two compare-and-set writes both succeed',
     file: 'apps/server/src/kv/conditional-write.ts',
-    find: '{ ifRevision, ...put }',
+    find: '{ ...put, ifRevision }',
     replace: 'put',
     tests: PRECONDITIONS,
   },
