@@ -213,7 +213,7 @@ export class ClusterNode {
       try {
         return await read();
       } catch (error) {
-        // Only the scrub goes on to stop the node, which a failed backup should not do.
+        // Not `foundCorrupt`, which can stop the node: a failed backup must leave it running.
         if (error instanceof LogStoreError && error.code === 'corrupt') this.noteCorruption(error);
         throw error;
       }
