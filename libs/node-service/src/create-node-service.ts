@@ -185,7 +185,7 @@ function attachReports(
     status,
     health,
     safeStop: new SafeStop({ node, health, clock, logger }),
-    processStop: processes && new ProcessStop({ health: processes, clock, logger }),
+    processStop: processes && new ProcessStop({ health: processes, isStoreCorrupt, clock, logger }),
   };
 }
 

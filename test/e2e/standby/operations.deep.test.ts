@@ -76,17 +76,29 @@ it('counts no standby once the store is corrupt, and still exports the data', as
   await textOf(active, '/v1/backup');
   await queryOnce(url, `UPDATE latchkey.state_page SET row_values[1] = row_values[1] || 'x'::bytea`);
   await expect.poll(() => textOf(active, '/v1/status')).toContain('STORE_CORRUPT');
-  const verdict = await fetch(`${active.url}/v1/safe-to-stop`, { method: 'POST' });
-  expect(await verdict.json()).toMatchObject({ safe: false, reason: `${nameOf(standby)} would load a corrupt store` });
+  const expectRefusal = async () => {
+    for (const shutdown of [false, true]) {
+      const body = JSON.stringify({ shutdown });
+      const verdict = await fetch(`${active.url}/v1/safe-to-stop`, { method: 'POST', body });
+      expect(await verdict.json()).toMatchObject({ safe: false, reason: expect.stringContaining('only good copy') });
+    }
+  };
+  await expectRefusal();
   const report = await cli('doctor', active);
+  expect(report).toContain('would load a corrupt store');
   expect(report).not.toContain('can take over');
   expect(report).toContain('Stop it now');
   expect(await cli('config list shop --reveal --json', active)).toMatch(
     /^(?=.*"secret": ?true).*"value": ?"?7.*exit 0/s,
   );
   expect(await cli('kv range  --all --json', active)).toMatch(/"stock".*"12".*exit 0/s);
+  expect(await cli('wait-safe-to-stop', standby)).toContain('may stop');
+  await expectRefusal();
+  await standby.program.stop();
+  await expectRefusal();
+  const next = await PairProcess.start(url, settings);
   await active.program.stop();
-  await expect.poll(() => textOf(standby, '/readyz')).toContain('restore a backup');
+  await expect.poll(() => textOf(next, '/readyz')).toContain('restore a backup');
 });
 
 it.each(outsideGate(['the database']))('says that no process serves without %s', async () => {

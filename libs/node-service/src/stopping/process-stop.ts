@@ -9,6 +9,7 @@ import type { StopVerdict } from './stop-verdict.js';
 
 type ProcessStopParts = {
   readonly health: ProcessHealth;
+  readonly isStoreCorrupt: () => boolean;
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
   readonly logger: Pick<PartLogger, 'info'>;
 };
@@ -24,6 +25,7 @@ type StopRequest = {
 
 const unsafe = (reason: string): StopVerdict => ({ safe: false, reason });
 const UNCHECKED = unsafe('the other processes cannot be checked, because the database does not respond');
+const ONLY_COPY = unsafe('the store is corrupt, and this process has the only good copy (see STORE_CORRUPT)');
 
 /** Decides whether a process with standbys may stop. The active process decides for all, so no two leave on the same evidence. */
 export class ProcessStop {
@@ -68,7 +70,9 @@ export class ProcessStop {
   }
 
   private judge(process: KnownProcess, takeTurns: boolean, hasBeaten: (other: KnownProcess) => boolean): StopVerdict {
-    const { health, clock } = this.parts;
+    const { health, clock, isStoreCorrupt } = this.parts;
+    // A shutdown accepts an outage, but not the loss of the data.
+    if (process.isSelf && isStoreCorrupt()) return ONLY_COPY;
     const others = health.processes().filter(({ contact }) => contact.publicKey !== process.contact.publicKey);
     const active = others.find(({ isSelf }) => isSelf);
     const verdict = active === undefined ? this.judgeActive(others, hasBeaten) : this.judgeStandby(active);
