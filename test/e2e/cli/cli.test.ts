@@ -53,6 +53,7 @@ describe('latchkey on a cluster', () => {
     expect(page).toMatchObject({ count: 16, more: true });
     expect((await latchkey('kv', 'range', 'paged/')).stderr).toBe('7 of 16 keys; use --all to see the rest\n');
     expect((await latchkey('kv', 'range', 'paged/', '--limit=1')).stderr).toContain('raise --limit');
+    expect((await latchkey('kv', 'range', 'paged/', '--limit=8')).stderr).toContain('use --all instead of --limit');
     expect(await json('kv', 'range', 'paged/', '--all')).toMatchObject(listed(0, 16));
     expect(await json('kv', 'range', 'paged/1', '--to=paged/c', '--all')).toMatchObject(listed(1, 12));
     await latchkey('kv', 'delete', 'paged', '--prefix');

@@ -134,7 +134,8 @@ function addRange(kv: Command, output: Output): void {
       const { entries, revision, count, more } = result;
       if (options.json) return output.json({ revision, count, more, entries: entries.map(entryJson) });
       output.line(entries.length === 0 ? 'no keys' : rangeTable(entries, flags.keysOnly));
-      const advice = entries.length === flags.limit ? 'raise --limit to see more' : 'use --all to see the rest';
+      const all = flags.limit === undefined ? '--all' : '--all instead of --limit';
+      const advice = entries.length === flags.limit ? 'raise --limit to see more' : `use ${all} to see the rest`;
       if (more) output.note(`${entries.length} of ${count} keys; ${advice}`);
     });
 }
