@@ -130,6 +130,36 @@ describe('latchkey doctor', () => {
     });
   });
 
+  it('drops the finding of a read only after a whole later scrub has passed', async (test) => {
+    const passes: ((error?: Error) => void)[] = [];
+    const next = () =>
+      new Promise<IteratorReturnResult<undefined>>((resolve, reject) =>
+        passes.push((error) => (error ? reject(error) : resolve({ done: true, value: undefined }))),
+      );
+    const storage = await storageWith((stores) => {
+      const open = stores.checkpoints.openView.bind(stores.checkpoints);
+      stores.checkpoints.openView = async () => {
+        const view = await open();
+        const nextPage = () => Promise.reject(new LogStoreError('corrupt', 'bad'));
+        return view && { meta: view.meta, nextPage, close: () => view.close() };
+      };
+      return { ...stores, verifier: { verify: () => ({ [Symbol.asyncIterator]: () => ({ next }) }) } };
+    });
+    const { url } = await start(test, {}, { ...storage, verifyIntervalMs: 100 });
+    const findingsAfterPass = async (error?: Error) => {
+      passes.pop()?.(error);
+      await expect.poll(() => passes).toHaveLength(1);
+      return findingsOf(url);
+    };
+    await findingsAfterPass();
+    for (const round of ['first', 'second']) {
+      expect((await runCli([url], ['backup', join(awkwardDirectory(), 'b')])).code, round).not.toBe(0);
+      expect(await findingsAfterPass(), round).toContain('a read found its store corrupt');
+      expect(await findingsAfterPass(new LogStoreError('unavailable', 'down')), round).toContain('store corrupt');
+      expect(await findingsAfterPass(), round).not.toContain('corrupt');
+    }
+  });
+
   it('does not pass a store that it could not test', async (test) => {
     const storage = await storageWith((stores) => ({
       ...stores,

@@ -99,7 +99,7 @@ export class ClusterNode {
   private readonly periodicCheckpoints: PeriodicCheckpoints;
   /** Null if the store has no verifier. */
   readonly scrubber: StoreScrubber | null;
-  private hasReadCorruptData = false;
+  private corruptReadAtMs: number | null = null;
   private caughtUp = false;
   private caughtUpOnce = false;
   private leaderLosses = 0;
@@ -226,7 +226,9 @@ export class ClusterNode {
   /** What has found the store corrupt since this process started, if anything has. */
   get corruptionFoundBy(): 'scrub' | 'read' | null {
     if ((this.scrubber?.damagedPasses ?? 0) > 0) return 'scrub';
-    return this.hasReadCorruptData ? 'read' : null;
+    // A read also fails on a table that is missing for a moment, so a later clean scrub overrules it.
+    const atMs = this.corruptReadAtMs;
+    return atMs === null || this.scrubber?.hasVerifiedSince(atMs) === true ? null : 'read';
   }
 
   /** See `CheckpointStore.readRows`. @throws LogStoreError */
@@ -249,7 +251,7 @@ export class ClusterNode {
   }
 
   private noteCorruption(error: LogStoreError): void {
-    this.hasReadCorruptData = true;
+    this.corruptReadAtMs = this.parts.clock.nowMs();
     this.parts.logger.error('database corruption detected', { error: error.message });
   }
 

@@ -44,6 +44,7 @@ export class StoreScrubber {
   private pages = 0;
   private passes = 0;
   private failures = 0;
+  private cleanPassStartMs = -Infinity;
   private timer: Timer | null = null;
   private wake: () => void = () => undefined;
   private isStopped = false;
@@ -64,6 +65,11 @@ export class StoreScrubber {
   /** The passes since the start that found damage. */
   get damagedPasses(): number {
     return this.failures;
+  }
+
+  /** Whether a pass has started after this time and found no damage. */
+  hasVerifiedSince(timeMs: number): boolean {
+    return this.cleanPassStartMs > timeMs;
   }
 
   /** Starts scrubbing. Call it once the store is loaded. */
@@ -87,12 +93,14 @@ export class StoreScrubber {
   }
 
   private async pass(): Promise<void> {
+    const startMs = this.options.clock.nowMs();
     const pages = this.options.verifier.verify({ maxBytesPerPage: SCRUB_PAGE_BYTES })[Symbol.asyncIterator]();
     try {
       while (await this.nextPage(pages)) {
         if (this.isStopped) return;
       }
       this.passes += 1;
+      this.cleanPassStartMs = startMs;
     } catch (error) {
       this.failed(error);
     } finally {
