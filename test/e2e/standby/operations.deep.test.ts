@@ -85,7 +85,7 @@ it('counts no standby once the store is corrupt, and still exports the data', as
   };
   await expectRefusal();
   const report = await cli('doctor', active);
-  expect(report).toContain('would load a corrupt store');
+  expect(report).toContain(`${nameOf(standby)} would load a corrupt store`);
   expect(report).not.toContain('can take over');
   expect(report).toContain('Stop it now');
   expect(await cli('config list shop --reveal --json', active)).toMatch(
