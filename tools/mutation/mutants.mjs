@@ -365,6 +365,22 @@ export const MUTANTS = [
     replace: '',
   },
   {
+    id: 'snapshot-hides-a-rollback',
+    breaks: 'a node that installed a snapshot admits a voter that was rolled back (FAILURE-MODES 32)',
+    file: 'libs/replica/src/identity/peer-stores.ts',
+    tests: ['libs/replica/src/cluster-identity-snapshot.test.ts'],
+    find: ' && mayFollow(claim, known.record)',
+    replace: '',
+  },
+  {
+    id: 'snapshot-forgotten-by-a-restart',
+    breaks: 'a restarted node refuses a voter that rejoined in the entries that it skipped (FAILURE-MODES 32)',
+    file: 'libs/replica/src/identity/store-watch.ts',
+    tests: ['libs/replica/src/cluster-identity-snapshot.test.ts'],
+    find: 'others, own?.knownIndex',
+    replace: 'others',
+  },
+  {
     id: 'settings-forgotten',
     breaks: 'a node that was away while all that it knew were removed never comes back (FAILURE-MODES 32)',
     file: 'libs/replica/src/peer-roster.ts',

@@ -143,8 +143,8 @@ export class NodeIdentity {
   }
 
   /** The log was replaced by a snapshot. */
-  snapshotAccepted(): void {
-    this.watch?.snapshotAccepted();
+  snapshotAccepted(index: LogIndex): void {
+    this.watch?.snapshotAccepted(index);
   }
 
   /** Called in each turn of the driver. Does the work that is due in the current stage. */

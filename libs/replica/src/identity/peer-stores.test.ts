@@ -176,7 +176,12 @@ describe('what is remembered of a node that has lost its vote', () => {
     expect(hasForgotten(peers)).toBe(false);
   });
 
-  it('is forgotten whatever is known when memberships may be missing', () => {
-    expect(new PeerStores([SEEN]).forgetAllBut([], null)).toEqual([N2]);
+  it('yields to another store after a snapshot, but only until a claim has confirmed it', () => {
+    const other = { ...CLAIM, storeId: 'another', takesPart: true };
+    expect(new PeerStores([SEEN], logIndex(9)).judge(N2, other, VOTER).verdict).toBe('welcome');
+    const peers = new PeerStores([SEEN], logIndex(9));
+    peers.judge(N2, CLAIM, VOTER);
+    const afterRestart = new PeerStores(peers.takeDue(0), logIndex(9));
+    expect(afterRestart.judge(N2, other, VOTER).verdict).toBe('replaced');
   });
 });

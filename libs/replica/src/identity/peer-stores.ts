@@ -42,12 +42,30 @@ type Known = {
 export class PeerStores {
   private readonly known = new Map<NodeId, Known>();
 
-  /** @param records the records that were loaded from the identity store */
-  constructor(records: readonly PeerRecord[]) {
+  /**
+   * @param records the records that were loaded from the identity store
+   * @param skippedTo see `skippedIndex`
+   */
+  constructor(
+    records: readonly PeerRecord[],
+    private skippedTo: LogIndex = NONE,
+  ) {
     for (const record of records) {
       const storeTag = storeTagOf(record.storeId);
       this.known.set(record.node, { record, saved: record, savedAtMs: -Infinity, isVoter: true, storeTag });
     }
+  }
+
+  /**
+   * The index of the latest installed snapshot. A record with a lower `knownIndex` is provisional until a claim is
+   * accepted: in the skipped entries, the peer may have been demoted, lost data as a learner and been promoted again.
+   */
+  get skippedIndex(): LogIndex {
+    return this.skippedTo;
+  }
+
+  skipTo(index: LogIndex): void {
+    this.skippedTo = maxIndex(this.skippedTo, index);
   }
 
   recordOf(node: NodeId): PeerRecord | null {
@@ -56,7 +74,7 @@ export class PeerStores {
 
   /** Checks the claim against the record, and records it unless it is refused. */
   judge(node: NodeId, claim: StoreClaim, { isVoter, hasFounded, ...context }: ClaimContext): JudgedClaim {
-    const seen = this.known.get(node);
+    const seen = this.bindingFor(node, claim);
     const lacksRecordedClaim = seen !== undefined && lacksOnlyRecordedClaim(claim, seen.record);
     const refusal = seen === undefined ? null : lacksRecordedClaim ? 'behind' : refusalOf(claim, seen.record);
     const isAnother = seen === undefined || refusal !== null;
@@ -69,7 +87,8 @@ export class PeerStores {
     const { storeId, epoch } = claim;
     const isSameTerm = !isAnother && seen.record.term === claim.term;
     const lastIndex = isSameTerm ? maxIndex(seen.record.lastIndex, claim.keptIndex) : claim.keptIndex;
-    const knownIndex = isAnother ? context.knownIndex : maxIndex(seen.record.knownIndex, context.knownIndex);
+    const currentIndex = maxIndex(context.knownIndex, this.skippedTo);
+    const knownIndex = isAnother ? currentIndex : maxIndex(seen.record.knownIndex, currentIndex);
     const mark = markOf(claim.claims, epoch);
     const record = { node, storeId, epoch, mark, term: claim.term, lastIndex, knownIndex };
     this.known.set(node, {
@@ -146,8 +165,9 @@ export class PeerStores {
       const known = this.known.get(node);
       if (known === undefined) continue;
       const { record } = known;
-      if (known.isVoter) known.record = { ...record, knownIndex: maxIndex(record.knownIndex, index) };
-      else uncertain.push(node);
+      if (!known.isVoter) uncertain.push(node);
+      else if (!this.isProvisional(record))
+        known.record = { ...record, knownIndex: maxIndex(record.knownIndex, index) };
     }
     for (const node of uncertain) this.known.delete(node);
     return uncertain;
@@ -157,13 +177,13 @@ export class PeerStores {
    * Drops the records of former voters that are not in `voters`. Returns those nodes, so that the caller can delete
    * their saved records too.
    * @param index the log index of the membership. Memberships are replayed after a restart, and an old one must not
-   *   drop a newer record, so a record whose `knownIndex` is at least `index` is kept. Null drops records of any age.
+   *   drop a newer record, so a record whose `knownIndex` is at least `index` is kept.
    */
-  forgetAllBut(voters: readonly NodeId[], index: LogIndex | null): readonly NodeId[] {
+  forgetAllBut(voters: readonly NodeId[], index: LogIndex): readonly NodeId[] {
     const gone: NodeId[] = [];
     for (const [node, { isVoter, record }] of this.known) {
       if (!isVoter || voters.includes(node)) continue;
-      if (index !== null && record.knownIndex >= index) continue;
+      if (record.knownIndex >= index) continue;
       this.known.delete(node);
       gone.push(node);
     }
@@ -196,6 +216,18 @@ export class PeerStores {
     }
   }
 
+  private isProvisional({ knownIndex }: PeerRecord): boolean {
+    return knownIndex < this.skippedTo;
+  }
+
+  /** What the claim must be checked against: nothing if the skipped entries can explain why it differs. */
+  private bindingFor(node: NodeId, claim: StoreClaim): Known | undefined {
+    const known = this.known.get(node);
+    return known !== undefined && this.isProvisional(known.record) && mayFollow(claim, known.record)
+      ? undefined
+      : known;
+  }
+
   private take(nowMs: number, isDue: (known: Known) => boolean): readonly PeerRecord[] {
     const due: PeerRecord[] = [];
     for (const known of this.known.values()) {
@@ -226,6 +258,16 @@ function refusalOf(claim: StoreClaim, seen: PeerRecord): 'replaced' | 'behind' |
   if (claim.storeId !== seen.storeId) return 'replaced';
   const isOlder = isOtherClaim(claim, seen) || claim.epoch < seen.epoch || claim.term < seen.term;
   return isOlder || (claim.term === seen.term && claim.lastIndex < seen.lastIndex) ? 'behind' : null;
+}
+
+/**
+ * Whether the claim contradicts the record, but may come from a store that was promoted since. Either a majority has
+ * admitted it, or it is another store whose log continues past the record; one from before a rejoin ends earlier.
+ */
+function mayFollow(claim: StoreClaim, seen: PeerRecord): boolean {
+  const refusal = refusalOf(claim, seen);
+  if (claim.takesPart) return refusal !== null;
+  return refusal === 'replaced' && claim.lastIndex > seen.knownIndex;
 }
 
 /** Whether the store has a different mark at the recorded epoch, which means that it was rolled back or copied. */

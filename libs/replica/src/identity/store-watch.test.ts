@@ -1,16 +1,15 @@
-import { nodeId } from '@latchkey/raft';
+import { logIndex, nodeId } from '@latchkey/raft';
 import { MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '@latchkey/storage-memory';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { StoreIdentity } from '../ports/identity-store.js';
 import { NO_MEMBERS } from '../quorum-of.js';
-import { positionOf, standingOf } from './store-standing.js';
+import { positionOf, standingOf, wantsItsVoteBack } from './store-standing.js';
 import { StoreWatch, type StoreWatchHost } from './store-watch.js';
 
 const N1 = nodeId('n1');
 const MEMBERS = { ...NO_MEMBERS, voters: [N1, nodeId('n2'), nodeId('n3')] };
 
-async function watchOf(stored: Partial<StoreIdentity>, role = 'follower') {
-  const disk = new MemoryDisk('store');
+async function watchOf(stored: Partial<StoreIdentity>, role = 'follower', disk = new MemoryDisk('store')) {
   const store = new MemoryIdentityStore(disk);
   const durable = await new MemoryLogStore(disk).load();
   const identity = { ...(await store.identify()), ...stored };
@@ -45,6 +44,25 @@ describe('StoreWatch', () => {
   it('does not report an unused store as new once it has recorded the founders', async () => {
     expect((await watchOf({})).claim().isNew).toBe(true);
     expect((await watchOf({ founders: MEMBERS.voters })).claim().isNew).toBe(false);
+  });
+
+  it('records a snapshot despite a failed write, and a promotion only once it is given', async () => {
+    const disk = new MemoryDisk('store');
+    disk.identity.wantsVoteBack = true;
+    const watch = await watchOf({}, 'follower', disk);
+    const stored = async () => {
+      await watch.idle();
+      const identity = { ...disk.identity, isNew: false, peers: [...disk.identity.peers.values()] };
+      return [identity.peers[0]?.knownIndex, wantsItsVoteBack(identity, N1)];
+    };
+    const write = vi.spyOn(MemoryIdentityStore.prototype, 'rememberPeers').mockRejectedValueOnce(new Error('away'));
+    onTestFinished(() => write.mockRestore());
+    watch.snapshotAccepted(logIndex(9));
+    expect(await stored()).toEqual([undefined, true]);
+    watch.beat();
+    expect(await stored()).toEqual([9, true]);
+    watch.voteGiven('store');
+    expect(await stored()).toEqual([9, false]);
   });
 
   it.each([

@@ -57,6 +57,9 @@ export type ReceivedRaft = Extract<PeerMessage, { readonly type: 'raft' }>;
 
 const DUPLICATE_PROCESS = 'two processes run as one node, on copies of its database: stop the earlier one';
 
+/** Stands in the node's own record until it is promoted again, because its real id there records the promotion. */
+const NO_STORE: StoreId = '00000000-0000-0000-0000-000000000000';
+
 type StoreClaimMessage = Extract<IdentityMessage, { readonly type: 'storeClaim' }>;
 
 /** Tracks the peers' stores, and reports this node's store to them (FAILURE-MODES 32). */
@@ -67,6 +70,7 @@ export class StoreWatch {
   private committed: Membership;
   private committedIndex = logIndex(0);
   private wantsVote: boolean;
+  private isOwnRecordDue = false;
   private lastClaim = '';
   /** `IdentityStore.keepClaim` has succeeded, is in flight, or has failed permanently. */
   private keepsClaim = false;
@@ -78,7 +82,9 @@ export class StoreWatch {
 
   constructor(private readonly options: StoreWatchOptions) {
     const { nodeId, identity, standing, host, incarnation } = options;
-    this.peers = new PeerStores(identity.peers.filter(({ node }) => node !== nodeId));
+    const own = identity.peers.find(({ node }) => node === nodeId);
+    const others = identity.peers.filter((record) => record !== own);
+    this.peers = new PeerStores(others, own?.knownIndex);
     this.committed = standing.initialMembership;
     this.wantsVote = wantsItsVoteBack(identity, nodeId);
     this.releases = new HistoryReleases({
@@ -177,12 +183,10 @@ export class StoreWatch {
     this.forget(this.peers.forgetAllBut(voters, index));
   }
 
-  /**
-   * A snapshot replaced the log. The skipped memberships may have demoted and promoted nodes that reset their stores in
-   * between, so all voters' records are dropped and requested again.
-   */
-  snapshotAccepted(): void {
-    this.forget(this.peers.forgetAllBut([], null));
+  /** A snapshot replaced the log up to `index`, so the peers must confirm their records; see `PeerStores.skippedIndex`. */
+  snapshotAccepted(index: LogIndex): void {
+    this.peers.skipTo(index);
+    this.saveOwnRecord();
     this.requestClaims(this.options.host.connectedPeers());
   }
 
@@ -196,6 +200,7 @@ export class StoreWatch {
       for (const peer of host.connectedPeers()) host.send(peer, { type: 'storeClaim', claim, wantsVerdict: false });
     }
     this.saveDueRecords();
+    if (this.isOwnRecordDue) this.saveOwnRecord();
     this.keepClaim();
     this.requestClaims([...this.doubted]);
     this.doubted.clear();
@@ -204,23 +209,11 @@ export class StoreWatch {
 
   /** Handles the leader's confirmation that this node is a voter again, and records it; see `wantsItsVoteBack`. */
   voteGiven(storeIdOfNode: StoreId): void {
-    const { nodeId, identity, store, onVoteRegained } = this.options;
+    const { nodeId, identity, onVoteRegained } = this.options;
     const isVoter = storeIdOfNode === identity.storeId && this.committed.voters.includes(nodeId);
     if (!this.wantsVote || !isVoter) return;
     this.wantsVote = false;
-    const { term, keptIndex } = this.claim();
-    const { storeId, epoch, claims } = identity;
-    const knownIndex = this.committedIndex;
-    const record = {
-      node: nodeId,
-      storeId,
-      epoch,
-      mark: markOf(claims, epoch),
-      term,
-      lastIndex: keptIndex,
-      knownIndex,
-    };
-    this.afterWrites(() => store.rememberPeers([record]));
+    this.saveOwnRecord();
     onVoteRegained();
   }
 
@@ -308,6 +301,30 @@ export class StoreWatch {
     if (!this.isRunning) return;
     const due = this.peers.takeDue(this.options.host.nowMs());
     if (due.length > 0) this.save(due);
+  }
+
+  /** Saves what the next process must know: whether this node was promoted again, and which entries it skipped. */
+  private saveOwnRecord(): void {
+    const { nodeId, store } = this.options;
+    const { storeId, epoch, claims, term, keptIndex } = this.claim();
+    const record: PeerRecord = {
+      node: nodeId,
+      storeId: this.wantsVote ? NO_STORE : storeId,
+      epoch,
+      mark: markOf(claims, epoch),
+      term,
+      lastIndex: keptIndex,
+      knownIndex: this.peers.skippedIndex,
+    };
+    this.isOwnRecordDue = false;
+    this.afterWrites(async () => {
+      try {
+        await store.rememberPeers([record]);
+      } catch (error) {
+        this.isOwnRecordDue = true;
+        throw error;
+      }
+    });
   }
 
   /**

@@ -69,7 +69,8 @@ export type PeerRecord = {
   readonly lastIndex: LogIndex;
   /**
    * The log index of the latest committed membership for which this record is known to be valid. Memberships are
-   * replayed after a restart, and an older one in which the peer is not a voter must not delete the record.
+   * replayed after a restart, and an older one in which the peer is not a voter must not delete the record. In a node's
+   * record of itself, it is the index of the latest snapshot that the node installed.
    */
   readonly knownIndex: LogIndex;
 };
