@@ -1,5 +1,6 @@
 import type { MemoryDisk } from '@latchkey/storage-memory';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { LogStoreError } from './ports/log-store.js';
 import { backupOf, IdentityCluster, LONG_MS, MANY, phaseOf } from './test-support/identity-cluster.js';
 import { ELECTION_TIMEOUT_MS, type TestNode } from './test-support/replica-cluster.js';
 
@@ -68,6 +69,10 @@ async function leaveLaggards(steps: Step[], skipped: () => Promise<void>) {
     await skipEntries(node, node === laggards[0] ? skipped : undefined);
     for (const step of steps) await step(node);
   }
+  await stopTheRest();
+}
+
+async function stopTheRest() {
   for (const node of cluster.others(voter)) if (!laggards.includes(node)) await cluster.stopNode(node);
   cluster.network.heal(voter.id);
 }
@@ -144,3 +149,60 @@ describe.each(SEQUENCES.map((steps) => [steps.map(({ name }) => name), steps] as
     });
   },
 );
+
+describe('a node that installed a snapshot', () => {
+  it('refuses a store from before a rejoin, however long its uncommitted tail is', async () => {
+    voter = leader;
+    cluster.network.isolate(voter.id);
+    await cluster.outcome(Promise.allSettled(Array.from({ length: MANY }, () => voter.propose('lost'))));
+    const backup = backupOf(voter.disk);
+    leader = await cluster.agreedLeader(cluster.others(voter));
+    laggards = cluster
+      .others(voter)
+      .filter((node) => node !== leader)
+      .slice(1);
+    cluster.network.heal(voter.id);
+    await rejoin();
+    await cluster.clock.advance(LONG_MS);
+    await leaveLaggards([], () => cluster.stopNode(voter));
+    await restart(voter, backup);
+    expect(phaseOf(voter)).toBe('rejoining');
+  });
+
+  it('counts a learner of that snapshot that was wiped and promoted between two restarts', async () => {
+    const [node] = laggards as [TestNode];
+    await skipEntries(node, () => change('demote', voter));
+    cluster.network.heal(node.id);
+    await restart(node);
+    await cluster.stopNode(node);
+    await cluster.stopNode(voter);
+    await voter.restartWiped();
+    await cluster.clock.advance(2 * LONG_MS);
+    await change('promote', voter);
+    await restart(node);
+    await stopTheRest();
+    await expectQuorumWithVoter();
+  });
+
+  it.each([true, false])(
+    'counts a rejoined voter after failing to save its records (restart: %s)',
+    async (restarts) => {
+      const [node] = laggards as [TestNode];
+      cluster.network.isolate(node.id);
+      await rejoin();
+      await cluster.clock.advance(LONG_MS);
+      await cluster.write(leader, MANY);
+      node.peerFaults.push(
+        ...Array.from({ length: 1000 }, () => new LogStoreError('unavailable', 'the store is away')),
+      );
+      cluster.network.heal(node.id);
+      await cluster.clock.advance(LONG_MS);
+      if (restarts) await cluster.stopNode(node);
+      node.peerFaults.length = 0;
+      if (restarts) await node.restart();
+      await cluster.converged(2 * MANY);
+      await stopTheRest();
+      await expectQuorumWithVoter();
+    },
+  );
+});

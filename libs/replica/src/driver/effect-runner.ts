@@ -50,8 +50,7 @@ export function runEffect<Outcome>(scope: EffectScope<Outcome>, effect: Effect):
     case 'installSnapshot':
       parts.roster.logChanged();
       invariant(checkpoints !== null, 'a snapshot came to a node without a checkpoint store');
-      scope.identity?.snapshotAccepted(effect.snapshot.index);
-      return checkpoints.takenByCore(run, effect);
+      return checkpoints.takenByCore(run, effect, scope.identity?.snapshotAccepted(effect.snapshot.index));
     case 'compactLog':
       return checkpoints?.compactLog(effect.base);
     case 'sendSnapshot':

@@ -166,9 +166,10 @@ export class StateCheckpoints<Outcome> {
   /**
    * Handles the effect `installSnapshot`: queues the installation behind the pending writes, and the restore of the
    * state machine behind the entries that wait to be applied.
+   * @param identitySaved see `StoreWatch.snapshotAccepted`
    * @throws InvariantViolation unless `tellCore` passed this snapshot to the core in the current step
    */
-  takenByCore(run: RaftRun, effect: InstallEffect): void {
+  takenByCore(run: RaftRun, effect: InstallEffect, identitySaved?: Promise<void>): void {
     const offer = this.offerInStep;
     if (offer === null || offer.staging.snapshot.index !== effect.snapshot.index) {
       throw new InvariantViolation(`no snapshot at ${effect.snapshot.index} waits to be installed`);
@@ -177,7 +178,10 @@ export class StateCheckpoints<Outcome> {
     const { applier, own } = this.options;
     this.accepted.push({ meta: effect.snapshot, offer, lastOwnSequence: own.latestSequence, isInstalled: false });
     applier.enqueueSnapshot(effect.snapshot);
-    run.installSnapshot(effect, () => this.install(offer, effect));
+    run.installSnapshot(effect, async () => {
+      await identitySaved;
+      await this.install(offer, effect);
+    });
   }
 
   /** The oldest pending installation is durable. */

@@ -142,9 +142,9 @@ export class NodeIdentity {
     this.watch?.membershipCommitted(index, membership);
   }
 
-  /** The log was replaced by a snapshot. */
-  snapshotAccepted(index: LogIndex): void {
-    this.watch?.snapshotAccepted(index);
+  /** See `StoreWatch.snapshotAccepted`. */
+  snapshotAccepted(index: LogIndex): Promise<void> | undefined {
+    return this.watch?.snapshotAccepted(index);
   }
 
   /** Called in each turn of the driver. Does the work that is due in the current stage. */

@@ -65,7 +65,11 @@ export class PeerStores {
   }
 
   skipTo(index: LogIndex): void {
-    this.skippedTo = maxIndex(this.skippedTo, index);
+    this.skippedTo = index;
+  }
+
+  provisionalPeers(): readonly NodeId[] {
+    return [...this.known].filter(([, { record }]) => this.isProvisional(record)).map(([node]) => node);
   }
 
   recordOf(node: NodeId): PeerRecord | null {
@@ -87,8 +91,7 @@ export class PeerStores {
     const { storeId, epoch } = claim;
     const isSameTerm = !isAnother && seen.record.term === claim.term;
     const lastIndex = isSameTerm ? maxIndex(seen.record.lastIndex, claim.keptIndex) : claim.keptIndex;
-    const currentIndex = maxIndex(context.knownIndex, this.skippedTo);
-    const knownIndex = isAnother ? currentIndex : maxIndex(seen.record.knownIndex, currentIndex);
+    const knownIndex = isAnother ? context.knownIndex : maxIndex(seen.record.knownIndex, context.knownIndex);
     const mark = markOf(claim.claims, epoch);
     const record = { node, storeId, epoch, mark, term: claim.term, lastIndex, knownIndex };
     this.known.set(node, {
@@ -256,18 +259,22 @@ export class PeerStores {
  */
 function refusalOf(claim: StoreClaim, seen: PeerRecord): 'replaced' | 'behind' | null {
   if (claim.storeId !== seen.storeId) return 'replaced';
-  const isOlder = isOtherClaim(claim, seen) || claim.epoch < seen.epoch || claim.term < seen.term;
-  return isOlder || (claim.term === seen.term && claim.lastIndex < seen.lastIndex) ? 'behind' : null;
+  const isOlder = isOtherClaim(claim, seen) || claim.epoch < seen.epoch;
+  return isOlder || hasEarlierPosition(claim, seen) ? 'behind' : null;
 }
 
 /**
  * Whether the claim contradicts the record, but may come from a store that was promoted since. Either a majority has
- * admitted it, or it is another store whose log continues past the record; one from before a rejoin ends earlier.
+ * admitted it, or it is another store that has got further than the recorded one, unlike one from before a rejoin.
  */
 function mayFollow(claim: StoreClaim, seen: PeerRecord): boolean {
   const refusal = refusalOf(claim, seen);
   if (claim.takesPart) return refusal !== null;
-  return refusal === 'replaced' && claim.lastIndex > seen.knownIndex;
+  return refusal === 'replaced' && claim.lastIndex > seen.knownIndex && !hasEarlierPosition(claim, seen);
+}
+
+function hasEarlierPosition(claim: StoreClaim, seen: PeerRecord): boolean {
+  return claim.term < seen.term || (claim.term === seen.term && claim.lastIndex < seen.lastIndex);
 }
 
 /** Whether the store has a different mark at the recorded epoch, which means that it was rolled back or copied. */

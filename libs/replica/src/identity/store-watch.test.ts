@@ -1,6 +1,6 @@
 import { logIndex, nodeId } from '@latchkey/raft';
 import { MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '@latchkey/storage-memory';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { StoreIdentity } from '../ports/identity-store.js';
 import { NO_MEMBERS } from '../quorum-of.js';
 import { positionOf, standingOf, wantsItsVoteBack } from './store-standing.js';
@@ -46,23 +46,19 @@ describe('StoreWatch', () => {
     expect((await watchOf({ founders: MEMBERS.voters })).claim().isNew).toBe(false);
   });
 
-  it('records a snapshot despite a failed write, and a promotion only once it is given', async () => {
+  it('records a snapshot and a promotion independently', async () => {
     const disk = new MemoryDisk('store');
     disk.identity.wantsVoteBack = true;
     const watch = await watchOf({}, 'follower', disk);
-    const stored = async () => {
-      await watch.idle();
+    const stored = () => {
       const identity = { ...disk.identity, isNew: false, peers: [...disk.identity.peers.values()] };
       return [identity.peers[0]?.knownIndex, wantsItsVoteBack(identity, N1)];
     };
-    const write = vi.spyOn(MemoryIdentityStore.prototype, 'rememberPeers').mockRejectedValueOnce(new Error('away'));
-    onTestFinished(() => write.mockRestore());
-    watch.snapshotAccepted(logIndex(9));
-    expect(await stored()).toEqual([undefined, true]);
-    watch.beat();
-    expect(await stored()).toEqual([9, true]);
+    await watch.snapshotAccepted(logIndex(9));
+    expect(stored()).toEqual([9, true]);
     watch.voteGiven('store');
-    expect(await stored()).toEqual([9, false]);
+    await watch.idle();
+    expect(stored()).toEqual([9, false]);
   });
 
   it.each([

@@ -69,8 +69,9 @@ export class StoreWatch {
   private isRunning = false;
   private committed: Membership;
   private committedIndex = logIndex(0);
+  /** `PeerStores.skippedIndex` when the core started; 0 until then, because the voters are not known exactly. */
+  private startIndex = logIndex(0);
   private wantsVote: boolean;
-  private isOwnRecordDue = false;
   private lastClaim = '';
   /** `IdentityStore.keepClaim` has succeeded, is in flight, or has failed permanently. */
   private keepsClaim = false;
@@ -113,9 +114,13 @@ export class StoreWatch {
   /** Called when the core starts. */
   begin(checkpoint: SnapshotMeta | null): void {
     this.isRunning = true;
+    // A snapshot is recorded before it is installed, so it may be missing.
+    this.startIndex = logIndex(Math.min(this.peers.skippedIndex, checkpoint?.index ?? 0));
+    this.peers.skipTo(this.startIndex);
     if (checkpoint === null) return;
     this.committed = checkpoint.membership;
     this.forget(this.peers.forgetAllBut(votersOf(this.committed), checkpoint.index));
+    for (const peer of this.peers.provisionalPeers()) this.doubted.add(peer);
   }
 
   /**
@@ -144,7 +149,8 @@ export class StoreWatch {
   takeClaim(from: NodeId, { claim, wantsVerdict }: StoreClaimMessage): StoreVerdict {
     const { host } = this.options;
     const isVoter = this.mayVote(from);
-    const context = { isVoter, hasFounded: this.hasFounded, knownIndex: this.committedIndex };
+    const knownIndex = logIndex(Math.max(this.committedIndex, this.startIndex));
+    const context = { isVoter, hasFounded: this.hasFounded, knownIndex };
     const { verdict, isAnother, lacksRecordedClaim } = this.peers.judge(from, claim, context);
     if (verdict === 'welcome') {
       this.releases.welcomed(from, claim.storeId);
@@ -183,11 +189,18 @@ export class StoreWatch {
     this.forget(this.peers.forgetAllBut(voters, index));
   }
 
-  /** A snapshot replaced the log up to `index`, so the peers must confirm their records; see `PeerStores.skippedIndex`. */
-  snapshotAccepted(index: LogIndex): void {
+  /**
+   * A snapshot replaces the log up to `index`, so the peers must confirm their records; see `PeerStores.skippedIndex`.
+   * It must not be installed before this resolves, or the next process would take outdated records for current ones.
+   * @throws LogStoreError
+   */
+  snapshotAccepted(index: LogIndex): Promise<void> {
+    const { host, store } = this.options;
     this.peers.skipTo(index);
-    this.saveOwnRecord();
-    this.requestClaims(this.options.host.connectedPeers());
+    this.requestClaims(host.connectedPeers());
+    const saved = this.writing.then(() => store.rememberPeers([this.ownRecord()]));
+    this.afterWrites(() => saved);
+    return saved;
   }
 
   /** Runs about once a second: reports changes of this store to the peers, and saves changed peer records. */
@@ -200,7 +213,6 @@ export class StoreWatch {
       for (const peer of host.connectedPeers()) host.send(peer, { type: 'storeClaim', claim, wantsVerdict: false });
     }
     this.saveDueRecords();
-    if (this.isOwnRecordDue) this.saveOwnRecord();
     this.keepClaim();
     this.requestClaims([...this.doubted]);
     this.doubted.clear();
@@ -209,11 +221,11 @@ export class StoreWatch {
 
   /** Handles the leader's confirmation that this node is a voter again, and records it; see `wantsItsVoteBack`. */
   voteGiven(storeIdOfNode: StoreId): void {
-    const { nodeId, identity, onVoteRegained } = this.options;
+    const { nodeId, identity, store, onVoteRegained } = this.options;
     const isVoter = storeIdOfNode === identity.storeId && this.committed.voters.includes(nodeId);
     if (!this.wantsVote || !isVoter) return;
     this.wantsVote = false;
-    this.saveOwnRecord();
+    this.afterWrites(() => store.rememberPeers([this.ownRecord()]));
     onVoteRegained();
   }
 
@@ -303,12 +315,11 @@ export class StoreWatch {
     if (due.length > 0) this.save(due);
   }
 
-  /** Saves what the next process must know: whether this node was promoted again, and which entries it skipped. */
-  private saveOwnRecord(): void {
-    const { nodeId, store } = this.options;
+  /** What the next process must know: whether this node was promoted again, and which entries it skipped. */
+  private ownRecord(): PeerRecord {
     const { storeId, epoch, claims, term, keptIndex } = this.claim();
-    const record: PeerRecord = {
-      node: nodeId,
+    return {
+      node: this.options.nodeId,
       storeId: this.wantsVote ? NO_STORE : storeId,
       epoch,
       mark: markOf(claims, epoch),
@@ -316,15 +327,6 @@ export class StoreWatch {
       lastIndex: keptIndex,
       knownIndex: this.peers.skippedIndex,
     };
-    this.isOwnRecordDue = false;
-    this.afterWrites(async () => {
-      try {
-        await store.rememberPeers([record]);
-      } catch (error) {
-        this.isOwnRecordDue = true;
-        throw error;
-      }
-    });
   }
 
   /**
@@ -357,8 +359,7 @@ export class StoreWatch {
   }
 
   /**
-   * Runs writes one at a time. A failure is only logged: nothing waits for these writes, and the log store reports a
-   * broken database.
+   * Runs writes one at a time. A failure is only logged here, because the log store reports a broken database.
    */
   private afterWrites(write: () => Promise<void>): void {
     this.writing = this.writing.then(write).catch((error: unknown) => {

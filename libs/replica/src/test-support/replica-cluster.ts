@@ -9,7 +9,7 @@ import {
 import { createReplica } from '../create-replica.js';
 import { HistoryLostError } from '../identity/history-lost-error.js';
 import type { IdentityOptions } from '../identity/identity-options.js';
-import type { LossReason } from '../ports/identity-store.js';
+import type { LossReason, PeerRecord } from '../ports/identity-store.js';
 import type { LogStoreError } from '../ports/log-store.js';
 import type { ReplicaObserver } from '../ports/observer.js';
 import type { Replica, ReplicaOptions } from '../replica-api.js';
@@ -55,6 +55,7 @@ export class TestNode {
   readonly keepClaimFaults: LogStoreError[] = [];
   readonly markLostFaults: LogStoreError[] = [];
   readonly wantVoteFaults: LogStoreError[] = [];
+  readonly peerFaults: LogStoreError[] = [];
   /** The peers whose state hash differed from this node's. */
   readonly differing = new Set<NodeId>();
   failure: Error | null = null;
@@ -219,7 +220,7 @@ class FaultyIdentityStore extends MemoryIdentityStore {
     disk: MemoryDisk,
     private readonly faults: Pick<
       TestNode,
-      'foundingFaults' | 'startAnewFaults' | 'markLostFaults' | 'keepClaimFaults' | 'wantVoteFaults'
+      'foundingFaults' | 'startAnewFaults' | 'markLostFaults' | 'keepClaimFaults' | 'wantVoteFaults' | 'peerFaults'
     >,
   ) {
     super(disk);
@@ -235,6 +236,12 @@ class FaultyIdentityStore extends MemoryIdentityStore {
     const fault = this.faults.startAnewFaults.shift();
     if (fault !== undefined) throw fault;
     return super.startAnew(history);
+  }
+
+  override async rememberPeers(records: readonly PeerRecord[]): Promise<void> {
+    const fault = this.faults.peerFaults.shift();
+    if (fault !== undefined) throw fault;
+    return super.rememberPeers(records);
   }
 
   override async keepClaim(epoch: number): Promise<void> {
