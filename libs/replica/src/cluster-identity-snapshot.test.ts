@@ -1,5 +1,5 @@
 import type { MemoryDisk } from '@latchkey/storage-memory';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LogStoreError } from './ports/log-store.js';
 import { backupOf, IdentityCluster, LONG_MS, MANY, phaseOf } from './test-support/identity-cluster.js';
 import { ELECTION_TIMEOUT_MS, type TestNode } from './test-support/replica-cluster.js';
@@ -169,20 +169,42 @@ describe('a node that installed a snapshot', () => {
     expect(phaseOf(voter)).toBe('rejoining');
   });
 
-  it('counts a learner of that snapshot that was wiped and promoted between two restarts', async () => {
+  it('admits a rejoined voter that was first started on its former store', async () => {
     const [node] = laggards as [TestNode];
-    await skipEntries(node, () => change('demote', voter));
-    cluster.network.heal(node.id);
-    await restart(node);
-    await cluster.stopNode(node);
+    const former = voter.disk;
+    await skipEntries(node, rejoin);
+    const current = voter.disk;
     await cluster.stopNode(voter);
-    await voter.restartWiped();
-    await cluster.clock.advance(2 * LONG_MS);
-    await change('promote', voter);
-    await restart(node);
     await stopTheRest();
+    await restart(voter, former);
+    await restart(voter, current);
     await expectQuorumWithVoter();
   });
+
+  it.each(['a restart', 'a failed installation'])(
+    'counts a learner that is wiped and promoted after %s',
+    async (event) => {
+      const [node] = laggards as [TestNode];
+      cluster.network.isolate(node.id);
+      await change('demote', voter);
+      await cluster.write(leader, MANY);
+      const install = vi.spyOn(node.checkpointStore, 'installSnapshot');
+      if (event !== 'a restart') install.mockRejectedValueOnce(new LogStoreError('unavailable', 'the store is away'));
+      cluster.network.heal(node.id);
+      await cluster.converged(2 * MANY);
+      await cluster.clock.advance(LONG_MS);
+      expect(install).toHaveResolvedTimes(1);
+      if (event === 'a restart') await restart(node);
+      await cluster.stopNode(node);
+      await cluster.stopNode(voter);
+      await voter.restartWiped();
+      await cluster.clock.advance(2 * LONG_MS);
+      await change('promote', voter);
+      await restart(node);
+      await stopTheRest();
+      await expectQuorumWithVoter();
+    },
+  );
 
   it.each([true, false])(
     'counts a rejoined voter after failing to save its records (restart: %s)',

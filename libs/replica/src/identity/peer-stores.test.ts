@@ -180,7 +180,7 @@ describe('what is remembered of a node that has lost its vote', () => {
     const other = { ...CLAIM, storeId: 'another', takesPart: true };
     expect(new PeerStores([SEEN], logIndex(9)).judge(N2, other, VOTER).verdict).toBe('welcome');
     const peers = new PeerStores([SEEN], logIndex(9));
-    peers.judge(N2, CLAIM, { ...VOTER, knownIndex: logIndex(9) });
+    peers.judge(N2, { ...CLAIM, takesPart: true }, { ...VOTER, knownIndex: logIndex(9) });
     const afterRestart = new PeerStores(peers.takeDue(0), logIndex(9));
     expect(afterRestart.judge(N2, other, VOTER).verdict).toBe('replaced');
   });

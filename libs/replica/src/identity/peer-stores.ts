@@ -57,8 +57,8 @@ export class PeerStores {
   }
 
   /**
-   * The index of the latest installed snapshot. A record with a lower `knownIndex` is provisional until a claim is
-   * accepted: in the skipped entries, the peer may have been demoted, lost data as a learner and been promoted again.
+   * The index of the latest installed snapshot. A record with a lower `knownIndex` is provisional until the peer is
+   * seen participating: in the skipped entries, it may have been demoted, lost data and been promoted again.
    */
   get skippedIndex(): LogIndex {
     return this.skippedTo;
@@ -91,7 +91,8 @@ export class PeerStores {
     const { storeId, epoch } = claim;
     const isSameTerm = !isAnother && seen.record.term === claim.term;
     const lastIndex = isSameTerm ? maxIndex(seen.record.lastIndex, claim.keptIndex) : claim.keptIndex;
-    const knownIndex = isAnother ? context.knownIndex : maxIndex(seen.record.knownIndex, context.knownIndex);
+    const currentIndex = isAnother ? context.knownIndex : maxIndex(seen.record.knownIndex, context.knownIndex);
+    const knownIndex = this.unconfirmedRecord(node, claim)?.knownIndex ?? currentIndex;
     const mark = markOf(claim.claims, epoch);
     const record = { node, storeId, epoch, mark, term: claim.term, lastIndex, knownIndex };
     this.known.set(node, {
@@ -186,7 +187,9 @@ export class PeerStores {
     const gone: NodeId[] = [];
     for (const [node, { isVoter, record }] of this.known) {
       if (!isVoter || voters.includes(node)) continue;
-      if (record.knownIndex >= index) continue;
+      // After a failed installation, a voter of the old log may have been recorded under the snapshot's index.
+      const isOfSnapshot = index === this.skippedTo && record.knownIndex === index;
+      if (record.knownIndex >= index && !isOfSnapshot) continue;
       this.known.delete(node);
       gone.push(node);
     }
@@ -221,6 +224,12 @@ export class PeerStores {
 
   private isProvisional({ knownIndex }: PeerRecord): boolean {
     return knownIndex < this.skippedTo;
+  }
+
+  /** The record that stays provisional despite the claim: a starting peer may be on a store that was since replaced. */
+  private unconfirmedRecord(node: NodeId, { takesPart }: StoreClaim): PeerRecord | null {
+    const record = this.recordOf(node);
+    return record !== null && !takesPart && this.isProvisional(record) ? record : null;
   }
 
   /** What the claim must be checked against: nothing if the skipped entries can explain why it differs. */
