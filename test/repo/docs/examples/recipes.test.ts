@@ -55,6 +55,8 @@ async function keepsTheLimitInADeploy(run: PageRun): Promise<void> {
   await expect.poll(() => send(port, '/share')).toBe('60 per minute\n');
   await run.terminal('b').signal('SIGINT');
   await expect.poll(() => send(port, '/share')).toBe('120 per minute\n');
+  // The buckets start empty, and a quick deploy ends before either has gained a token.
+  await expect.poll(() => Promise.all(replies)).toContain('called the carrier\n');
   clearInterval(load);
 
   const texts = await Promise.all(replies);
