@@ -80,7 +80,7 @@ export async function captureData(
       endpoints.map(async (at) => Number((await httpCall(at, { path: '/v1/status' }, token)).body['checkpointIndex'])),
     );
   const tailStart = Number((await http('GET', '/v1/status'))['appliedIndex']);
-  // The nodes save in turn. The last of them then has a whole interval for the tail, and must replay all of it from its log.
+  // The nodes save in turn. Right after one of them, the tail has the most time before the next checkpoint.
   await waitFor(
     'checkpoints',
     async () => Math.min(...(await checkpointIndexes())) >= tailStart || null,
@@ -91,7 +91,7 @@ export async function captureData(
   for (const endpoint of endpoints) await httpCall(endpoint, { path: '/v1/kv/compacted' }, token);
   const { stateHash } = await http('GET', '/v1/status');
 
-  if (Math.min(...(await checkpointIndexes())) > tailStart) {
+  if (Math.max(...(await checkpointIndexes())) > tailStart) {
     await clients.close();
     throw new AbsorbedTailError('a periodic checkpoint absorbed the log tail; run the capture on an idle machine');
   }
