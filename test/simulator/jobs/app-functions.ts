@@ -53,6 +53,7 @@ async function observe(app: AppProcess, context: CronContext<Progress>): Promise
   note(checkpoint === undefined ? 'job function starts' : 'job function resumes', `${app.name} ${fencingToken}`);
   audit.checkpoints.given(run, checkpoint);
   signal.addEventListener('abort', () => {
+    note('job signal aborts', `${app.name} ${fencingToken} ${signal.reason.name}`);
     if (call.end !== null) return;
     if (signal.reason.name === 'TimeoutError') call.timedOutAtMs = truth.nowMs;
     checkAbort(truth, run, (message) => world.violate({ invariant: 'trueOutcomes', message }));

@@ -9,6 +9,7 @@ import type { OneSuccess } from '../invariants/one-success.js';
 import { OwedRuns } from '../invariants/owed-runs.js';
 import { checkOutcomes } from '../invariants/true-outcomes.js';
 import { checkProblems } from '../invariants/true-problems.js';
+import { hashOf } from '../world/random.js';
 import { KEYS, textOf, type JobTruth, type Run, type Shown } from './job-truth.js';
 import { readShown } from './shown-job.js';
 import type { Changes, Revision } from './stored-keys.js';
@@ -62,8 +63,10 @@ export class JobAudit {
     once.committed(changes);
     const keys = [...changes.keys()].filter((key) => !key.includes('once/'));
     if (keys.length === 0) return;
-    for (const key of keys)
-      if (key !== KEYS.history) note('job key', `${key} ${changes.get(key)?.value.trim() ?? 'deleted'}`);
+    for (const key of keys) {
+      const value = changes.get(key)?.value.trim() ?? 'deleted';
+      note('job key', `${key} ${key === KEYS.history ? hashOf(value) : value}`);
+    }
     this.idle.written(keys);
     this.controls.committed(changes);
     this.follow(changes);
