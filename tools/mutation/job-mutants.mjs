@@ -252,7 +252,7 @@ export const JOB_MUTANTS = [
   {
     id: 'cron-catches-up-for-ever',
     breaks: 'a run that kills its process kills every replica',
-    file: 'libs/job-status/src/cron/attempts.ts',
+    file: 'libs/job-status/src/cron/outcomes.ts',
     find: 'attempt > MAX_ATTEMPTS',
     replace: 'false',
     tests: CRON,

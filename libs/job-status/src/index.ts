@@ -11,11 +11,11 @@ export {
 export { movePartition, type MoveOptions, type MoveResult } from './move-partition.js';
 export { ControlError, requesterOf } from './control-store.js';
 export type { ControlOptions, ControlStore, KeyChange, KeyWrite } from './control-store.js';
-export { isFinished, nextAttempt, whyGivenUp, type Attempt } from './cron/attempts.js';
+export { isFinished, nextAttempt, outcomeOf, runOf, whyGivenUp, type Attempt, type RunEnd } from './cron/outcomes.js';
 export { readJobs, readJobStatus, statusOf, type JobSource, type JobStatus } from './cron/cron-status.js';
 export { isOffSchedule, latestFireMs, MAX_AHEAD_MS, MISSED_AFTER_MS } from './cron/fire-times.js';
 export { pauseJob, readJobHistory, removeJob, resumeJob, type JobControlResult } from './cron/job-controls.js';
-export { runOf, type JobEvent, type JobRun, type RunSlot } from './cron/job-events.js';
+export type { JobEvent, JobRun, RunSlot } from './cron/job-events.js';
 export { JOB_PROBLEM_KINDS, type JobProblem } from './cron/job-problems.js';
 export {
   hasSchedule,

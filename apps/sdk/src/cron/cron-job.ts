@@ -9,6 +9,7 @@ import { Problems } from '../jobs/problems.js';
 import { childController } from '../jobs/waiting.js';
 import { enclosingFrames } from '../locks/call-chain.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../option-checks.js';
+import { doNothing } from './claim-storage.js';
 import type { CronContext, CronHost } from './cron-definition.js';
 import { readCatchUp, readDisabled, readTimeoutMs, withNamedZone } from './cron-options.js';
 import { CronScheduler } from './cron-scheduler.js';
@@ -49,8 +50,6 @@ const checkOptions = optionCheck<CronCallOptions>('cron', {
   disabled: CHECKED_LATER,
   logger: CHECKED_LATER,
 });
-
-const doNothing = (): Promise<void> => Promise.resolve();
 
 /** The jobs of `latchkey.cron`. */
 export class CronJobs {
@@ -93,24 +92,16 @@ export class CronJobs {
     const life = childController(core.closing);
     const stopping = life.signal;
     const clock = core.platform.jobClock ?? GLOBAL_CLOCK;
-    const scheduler = new CronScheduler(
-      {
-        client: this.#client,
-        clock,
-        log,
-        stopping,
-        problems: new Problems(stopping, log, clock),
-        areProvidersUp: true,
-      },
-      job,
-    );
+    const problems = new Problems(stopping, log, clock);
+    const host = { client: this.#client, clock, log, stopping, problems, areProvidersUp: true };
+    const scheduler = new CronScheduler(host, job);
     let running = Promise.resolve();
     let withdrawn: Promise<unknown> | undefined;
     const stop = async (): Promise<void> => {
       life.abort();
-      await (withdrawn ??= scheduler.presence.withdraw().then(() => this.#names.delete(name)));
+      await (withdrawn ??= scheduler.scope.presence.withdraw().then(() => this.#names.delete(name)));
       // A run that stops its own job would wait for itself.
-      if (!enclosingFrames().some(({ entry }) => entry?.parts.name === scheduler.store.keys.claim)) await running;
+      if (!enclosingFrames().some(({ entry }) => entry?.parts.name === scheduler.scope.store.keys.claim)) await running;
     };
     this.#names.add(name);
     await scheduler.prepare().catch(async (error: unknown) => {

@@ -1,12 +1,10 @@
 import type { CronReplicaRecord } from '@latchkey/contracts';
 import { hasSchedule, type JobView } from '@latchkey/job-status';
-import type { ClientCore } from '../client-core.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { withdraw, withSession } from '../jobs/session-scope.js';
 import { childController } from '../jobs/waiting.js';
 import type { KeptLease } from '../session/kept-lease.js';
-import type { CronDefinition, CronHost } from './cron-definition.js';
-import type { CronStore } from './cron-store.js';
+import type { FullStorage } from './full-storage.js';
 import { scheduleChange } from './record-changes.js';
 
 const RETRY_DELAY_MS = 1_000;
@@ -26,33 +24,29 @@ export class CronPresence {
   /** Aborts when the replica's record must be written again. */
   #shown = new AbortController();
 
-  constructor(
-    private readonly host: CronHost,
-    private readonly job: CronDefinition,
-    private readonly store: CronStore,
-  ) {}
+  constructor(private readonly store: FullStorage) {}
 
   /** Stores this replica's schedules as the job's. With a lease, it shows the replica in the same transaction. */
-  async define(core: ClientCore, nowMs: number, lease?: KeptLease): Promise<void> {
+  async define(nowMs: number, lease?: KeptLease): Promise<void> {
     const { store } = this;
-    const { schedules, catchUp } = this.job;
+    const { schedules, catchUp } = store.job;
     const record: CronReplicaRecord = {
       schedules,
-      instance: core.instance,
+      instance: store.core.instance,
       obeysControls: true,
       catchUp,
       ...(this.#stuckFireTimeMs !== null && { stuckFireTimeMs: this.#stuckFireTimeMs }),
     };
     const own = lease ? [{ key: store.keys.replicas + lease.id, value: JSON.stringify(record), isLeased: true }] : [];
     for (;;) {
-      const view = await store.readRecords(core);
-      if (this.host.stopping.aborted || lease?.isLive === false) return;
+      const view = await store.readRecords();
+      if (store.host.stopping.aborted || lease?.isLive === false) return;
       this.#lease = lease ?? this.#lease;
       // An old replica that only updates its record must not take the job back from a new schedule.
       const isUpdate = this.#definedUnder === lease && own.some(({ key }) => view.records.has(key));
       const { ifRevisions = {}, writes = [] } = (isUpdate ? null : scheduleChange(view, schedules, nowMs)) ?? {};
       if (writes.length + own.length === 0) return;
-      if (await store.commit(core, view, { ifRevisions, writes: [...writes, ...own] })) return;
+      if (await store.commit(view, { ifRevisions, writes: [...writes, ...own] })) return;
     }
   }
 
@@ -63,24 +57,25 @@ export class CronPresence {
   }
 
   /** Writes again what an operator has deleted, or a replica with another schedule has left behind. */
-  async repair(core: ClientCore, view: JobView): Promise<void> {
+  async repair(view: JobView): Promise<void> {
     const lease = this.#lease?.isLive ? this.#lease : undefined;
     const isMissing = lease !== undefined && !view.records.has(view.keys.replicas + lease.id);
-    if (isMissing || (isScheduleStale(view) && (this.job.catchUp || view.known.length > 0)))
-      await this.define(core, this.host.clock.nowMs(), isMissing ? lease : undefined);
+    if (isMissing || (isScheduleStale(view) && (this.store.job.catchUp || view.known.length > 0)))
+      await this.define(this.store.host.clock.nowMs(), isMissing ? lease : undefined);
   }
 
   /** Shows this replica in `latchkey jobs`, under each new session until the job stops. */
-  async announce(core: ClientCore, attempted: () => void): Promise<void> {
+  async announce(attempted: () => void): Promise<void> {
     const { store } = this;
-    const { stopping, clock } = this.host;
+    const { core } = store;
+    const { stopping, clock } = store.host;
     // A fire time that passes while the cluster is out of reach belongs to the job already.
     let startMs: number | null = clock.nowMs();
     while (!stopping.aborted && !core.closing.aborted) {
       try {
         await withSession(core, stopping, async (lease, session) => {
           const { signal } = (this.#shown = childController(session));
-          await this.define(core, startMs ?? clock.nowMs(), lease);
+          await this.define(startMs ?? clock.nowMs(), lease);
           this.#definedUnder = lease;
           startMs = null;
           store.mayRecord = true;
@@ -89,7 +84,7 @@ export class CronPresence {
         });
       } catch (error) {
         // Any other refusal also stops the next fire time, which reports it.
-        if (hasCode(error, 'PERMISSION_DENIED') && !this.job.catchUp) store.stopRecording(error);
+        if (hasCode(error, 'PERMISSION_DENIED') && !store.job.catchUp) store.stopRecording(error);
         attempted();
         await core.config.sleeps.sleep(store.mayRecord ? RETRY_DELAY_MS : GRANT_CHECK_MS, stopping);
       }
@@ -101,7 +96,7 @@ export class CronPresence {
   /** Undoes `announce`, because the client may outlive the job. */
   async withdraw(): Promise<void> {
     const { core, keys, mayRecord } = this.store;
-    if (core !== undefined && this.#lease !== null && mayRecord)
+    if (this.#lease !== null && mayRecord)
       await (this.#withdrawn ??= withdraw(core, this.#lease, [keys.replicas + this.#lease.id]));
   }
 }

@@ -1,12 +1,11 @@
 import { latestOrNext } from '@latchkey/job-status';
 import { hasCode } from '../errors/latchkey-error.js';
 import { MAX_SLEEP_MS } from '../jobs/job-clock.js';
+import { partsOf, type JobParts } from './client-adapter.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
-import { CronPresence } from './cron-presence.js';
-import { CronStore } from './cron-store.js';
-import { CronTurns, type Progress } from './cron-turns.js';
-import { MissedRuns, timeOf } from './missed-runs.js';
-import { RecordFollower } from './record-follower.js';
+import type { CronTurns, Progress } from './cron-turns.js';
+import type { JobScope } from './job-ports.js';
+import { timeOf } from './missed-runs.js';
 
 /** How long a fire time waits for the cluster or for the previous run. With `catchUp`, it waits until the next one. */
 export const MAX_DELAY_MS = 60_000;
@@ -15,12 +14,9 @@ const RETRY_DELAY_MS = 1_000;
 /** One schedule of a job on one replica. It takes a turn at each fire time, and its follower whenever the records ask for one. */
 export class CronScheduler {
   readonly label: string;
-  readonly store: CronStore;
-  readonly presence: CronPresence;
+  readonly scope: JobScope;
   readonly #turns: CronTurns;
-  readonly #follower: RecordFollower;
-  readonly #misses: MissedRuns;
-  readonly #maxDelayMs: number;
+  readonly #follower: JobParts['follower'];
   #lastReadMs = -Infinity;
   #isChecked = false;
   #isRecovering = false;
@@ -30,29 +26,18 @@ export class CronScheduler {
     private readonly job: CronDefinition,
   ) {
     this.label = job.name;
-    this.#misses = new MissedRuns(job.name, host.log, host.clock);
-    this.#maxDelayMs = job.catchUp ? Infinity : MAX_DELAY_MS;
-    const store = (this.store = new CronStore(host, job));
-    const presence = (this.presence = new CronPresence(host, job, store));
-    const turns = (this.#turns = new CronTurns(host, job, store, { misses: this.#misses, presence }));
-    this.#follower = new RecordFollower({ host, job, store, presence, turns, failed: (error) => this.#failed(error) });
+    ({ turns: this.#turns, follower: this.#follower } = partsOf(host, job));
+    this.scope = this.#turns.scope;
   }
 
   async prepare(): Promise<void> {
-    await this.store.checkAccess();
+    await this.scope.store.checkAccess();
     this.#isChecked = true;
   }
 
   async run(announced: () => void = () => undefined): Promise<void> {
-    const { core } = this.store;
     if (!this.#isChecked) this.#recover(() => this.host.problems.untilPassing(this, () => this.prepare()));
-    const following = core && this.#follower.follow(core);
-    if (core === undefined) announced();
-    else
-      void this.presence.announce(core, () => {
-        this.#follower.wake();
-        announced();
-      });
+    const following = this.#follower.follow(announced, (error) => this.#failed(error));
     await Promise.all([this.#followSchedule(), following]);
   }
 
@@ -66,7 +51,7 @@ export class CronScheduler {
       if (catchUp && schedule(fireMs) <= clock.nowMs())
         fireMs = latestOrNext(schedule, { afterMs: fireMs, nowMs: clock.nowMs() });
       if (!stopping.aborted) await this.#fireWithRetries(fireMs);
-      if (stopping.aborted) return this.#misses.flush();
+      if (stopping.aborted) return this.#turns.misses.flush();
     }
     log.warn(`${name} has no further fire time`);
   }
@@ -91,7 +76,8 @@ export class CronScheduler {
     const { name, schedule, catchUp } = this.job;
     const { lastRun } = this.#turns;
     const nowMs = this.host.clock.nowMs();
-    let nextMs = latestOrNext(schedule, { afterMs: Math.max(previousMs, nowMs - this.#maxDelayMs), nowMs });
+    const afterMs = catchUp ? previousMs : Math.max(previousMs, nowMs - MAX_DELAY_MS);
+    let nextMs = latestOrNext(schedule, { afterMs, nowMs });
     const wasRunning = lastRun.fromMs < nextMs && nextMs <= lastRun.toMs;
     if (wasRunning && !catchUp) nextMs = schedule(nextMs);
     const firstMs = schedule(previousMs);
@@ -127,12 +113,12 @@ export class CronScheduler {
       try {
         const progress = await this.#fire(fireMs, Math.max(1, untilMs - clock.nowMs()));
         const isRetried = progress === 'pending' && (catchUp || this.#turns.current !== null);
-        if (!isRetried || isLastTry()) return this.#misses.flush();
+        if (!isRetried || isLastTry()) return this.#turns.misses.flush();
       } catch (error) {
         if (stopping.aborted) return;
         if (hasCode(error, 'CLIENT_CLOSED')) throw error;
         this.#failed(error);
-        if (isLastTry()) return this.#misses.report(fireMs, error);
+        if (isLastTry()) return this.#turns.misses.report(fireMs, error);
       }
       await clock.sleep(RETRY_DELAY_MS, stopping);
       if (catchUp && this.#turns.current !== null) await this.#turns.current.over;
@@ -140,7 +126,7 @@ export class CronScheduler {
   }
 
   async #fire(fireMs: number, waitMs: number): Promise<Progress> {
-    const { store } = this;
+    const { store } = this.scope;
     const turns = this.#turns;
     // A paused job takes no lock, and so writes nothing.
     if (this.#follower.isPaused && (await turns.unlessStopping(store.read())).pause !== null) return 'idle';

@@ -1,17 +1,10 @@
-import { MAX_AHEAD_MS, type JobView } from '@latchkey/job-status';
+import { MAX_AHEAD_MS, outcomeOf, type JobView } from '@latchkey/job-status';
 import { hasCode } from '../errors/latchkey-error.js';
 import { untilAborted } from '../jobs/waiting.js';
-import { enclosingEntries } from '../locks/call-chain.js';
-import type { HeldEntry } from '../locks/held-entry.js';
-import type { LockContext } from '../locks/lock-handle.js';
-import { HELD_BY_JOBS } from '../locks/self-wait-warning.js';
-import type { CronDefinition, CronHost } from './cron-definition.js';
-import type { CronPresence } from './cron-presence.js';
 import { CronRun } from './cron-run.js';
-import type { CronStore } from './cron-store.js';
 import { decide, type Decision, type Start } from './decision.js';
-import { timeOf, type MissedRuns } from './missed-runs.js';
-import { RunRecord } from './run-record.js';
+import type { Hold, JobScope, StoredRun } from './job-ports.js';
+import { MissedRuns, timeOf } from './missed-runs.js';
 
 const REST_MS = 1_000;
 
@@ -32,90 +25,63 @@ export class CronTurns {
   claimedMs: number | null = null;
   /** Resolves when this replica may repeat its own interrupted run. */
   rested: Promise<void> = Promise.resolve();
+  readonly misses: MissedRuns;
   #givenUpMs: number | null = null;
 
-  constructor(
-    private readonly host: CronHost,
-    private readonly job: CronDefinition,
-    private readonly store: CronStore,
-    private readonly reports: { readonly misses: MissedRuns; readonly presence: CronPresence },
-  ) {}
+  constructor(readonly scope: JobScope) {
+    this.misses = new MissedRuns(scope.job.name, scope.host.log, scope.host.clock);
+  }
 
   /** Every replica queues, so that another one takes over if the first dies. */
   take({ firedMs, fireTimeMs, ...limit }: Turn): Promise<Progress> {
-    const { client, stopping: signal } = this.host;
-    const options = { ...limit, signal, owner: { fireTime: new Date(fireTimeMs) } };
-    return client.lock(this.store.keys.claim).run((held) => this.#act(held, firedMs), options);
+    const { host, store } = this.scope;
+    const options = { ...limit, signal: host.stopping, owner: { fireTime: new Date(fireTimeMs) } };
+    return host.client.lock(store.keys.claim).run((held) => this.#act(this.scope.holdOf(held), firedMs), options);
   }
 
   /** A shutdown does not wait for a cluster that is out of reach. */
   async unlessStopping<Result extends object>(reading: Promise<Result>): Promise<Result> {
-    const result = await untilAborted(reading, this.host.stopping);
-    if (result === undefined) throw this.host.stopping.reason;
+    const result = await untilAborted(reading, this.scope.host.stopping);
+    if (result === undefined) throw this.scope.host.stopping.reason;
     return result;
   }
 
-  async #act(held: LockContext, firedMs: number | null): Promise<Progress> {
-    const { host, job, store } = this;
-    const hold = store.core && enclosingEntries(store.core.queues).at(-1);
-    if (hold) HELD_BY_JOBS.add(hold);
+  async #act(hold: Hold, firedMs: number | null): Promise<Progress> {
+    const { host, job, store, service } = this.scope;
     do {
       const view = await this.unlessStopping(store.read(job.catchUp ? null : firedMs));
-      const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs, service: store.core?.instance?.name });
+      const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs, service });
       this.claimedMs = Math.min(view.claimMs, firedMs ?? Infinity);
       this.#logRefusal(view, decision);
       if (decision?.type !== 'start' || host.stopping.aborted) return 'idle';
       // A replica that would not run the method leaves it to the next in the queue.
       if (this.current !== null || job.isSkippedHere?.() === true) return 'pending';
-      const record = await this.#claim(view, decision, hold).catch((error: unknown) => {
+      const stored = await hold.begin(view, decision).catch((error: unknown) => {
         // A retry may find the fire time claimed, and would take it for started.
-        if (hasCode(error, 'OUTCOME_UNKNOWN')) this.reports.misses.report(decision.fireTimeMs, error);
+        if (hasCode(error, 'OUTCOME_UNKNOWN')) this.misses.report(decision.fireTimeMs, error);
         throw error;
       });
-      if (record !== 'changed') {
+      if (stored !== null) {
         if (decision.slot === 'run') this.claimedMs = decision.fireTimeMs;
         this.#logStart(view, decision);
-        return this.#run({ held, hold, record, fireTimeMs: decision.fireTimeMs });
+        return this.#run(hold, stored, decision.fireTimeMs);
       }
-      held.lock.assertHeld();
+      hold.context.lock.assertHeld();
     } while (!host.stopping.aborted);
     return 'idle';
   }
 
-  /** Returns null if only the claim could be stored. */
-  async #claim(view: JobView, start: Start, hold: HeldEntry | undefined): Promise<RunRecord | 'changed' | null> {
-    const { host, job, store } = this;
-    const { core } = store;
-    let refusal: unknown;
+  async #run(hold: Hold, stored: StoredRun, fireTimeMs: number): Promise<Progress> {
+    const { host } = this.scope;
     try {
-      const record = core && hold && store.mayRecord && new RunRecord({ host, job, store, core, hold }, view, start);
-      if (record) return (await record.begin()) ? record : 'changed';
-    } catch (error) {
-      if (job.catchUp || start.request || !hasCode(error, 'PERMISSION_DENIED', 'QUOTA_EXCEEDED')) throw error;
-      refusal = error;
-    }
-    if (start.request) throw new Error(`a requested run needs the keys ${store.keys.records} and the real lock`);
-    await store.claimWithoutRecord(view, start.fireTimeMs);
-    if (hasCode(refusal, 'PERMISSION_DENIED')) store.stopRecording(refusal);
-    return null;
-  }
-
-  async #run(
-    claimed: Omit<ConstructorParameters<typeof CronRun>[0], 'host' | 'job' | 'store' | 'presence'>,
-  ): Promise<Progress> {
-    const { host, job, store } = this;
-    try {
-      claimed.held.lock.assertHeld();
+      hold.context.lock.assertHeld();
       if (!host.areProvidersUp) throw host.stopping.reason;
     } catch (error) {
-      this.reports.misses.report(claimed.fireTimeMs, error);
-      void claimed.record?.end(
-        { outcome: 'interrupted', interruptedBy: host.stopping.aborted ? 'stop' : 'lostLock' },
-        error,
-      );
+      this.misses.report(fireTimeMs, error);
+      void stored.end({ outcome: 'interrupted', interruptedBy: host.stopping.aborted ? 'stop' : 'lostLock' }, error);
       return 'pending';
     }
-    const run = new CronRun({ host, job, store, presence: this.reports.presence, ...claimed });
+    const run = new CronRun(this.scope, hold, stored, fireTimeMs);
     const fromMs = host.clock.nowMs();
     const over = run.perform().finally(() => {
       // An abandoned run must not make the replica skip the fire time for which it made way.
@@ -129,7 +95,7 @@ export class CronTurns {
   }
 
   #logRefusal({ name, claimMs, keys }: JobView, decision: Decision | null): void {
-    const { log, clock } = this.host;
+    const { log, clock } = this.scope.host;
     if (claimMs > clock.nowMs() + MAX_AHEAD_MS)
       log.warn(
         `${name} has already run for ${timeOf(claimMs)}; check the replicas' clocks, and delete the key ${keys.claim} to resume earlier`,
@@ -141,14 +107,14 @@ export class CronTurns {
 
   #logStart(view: JobView, { reason, slot, fireTimeMs }: Start): void {
     const { name, claimMs, summary } = view;
-    const { log } = this.host;
+    const { log } = this.scope.host;
     const time = timeOf(fireTimeMs);
-    if (reason === 'unfinished' && view[slot]?.interruptedBy === 'stop')
+    if (reason === 'unfinished' && view[slot] && outcomeOf(view[slot]) === 'stopped')
       log.log(`${name} resumes ${time}, whose replica was stopped`);
     else if (reason === 'unfinished') log.warn(`${name} repeats ${time}, whose run crashed or lost its lock`);
     if (reason !== 'due' || claimMs === -Infinity) return;
     // Only the claims show a fire time that every replica missed, as when none was up. A pause is no miss.
-    const firstMs = this.job.schedule(Math.max(claimMs, summary.missed === null ? (summary.throughMs ?? 0) : 0));
+    const firstMs = this.scope.job.schedule(Math.max(claimMs, summary.missed === null ? (summary.throughMs ?? 0) : 0));
     if (firstMs < fireTimeMs)
       log.warn(`${name} ran on no replica for the fire times from ${timeOf(firstMs)} until ${time}`);
   }

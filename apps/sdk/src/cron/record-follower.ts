@@ -1,24 +1,13 @@
 import { hasSchedule, type JobView } from '@latchkey/job-status';
-import type { ClientCore } from '../client-core.js';
 import { childController, whenAborted } from '../jobs/waiting.js';
-import type { CronDefinition, CronHost } from './cron-definition.js';
+import type { CronDefinition } from './cron-definition.js';
 import type { CronPresence } from './cron-presence.js';
-import type { CronStore } from './cron-store.js';
 import type { CronTurns, Progress } from './cron-turns.js';
 import { decide } from './decision.js';
+import type { FullStorage } from './full-storage.js';
 import { RecordWatches, type RecordListener } from './record-watches.js';
 
 const RETRY_DELAY_MS = 1_000;
-
-type Parts = {
-  readonly host: CronHost;
-  readonly job: CronDefinition;
-  readonly store: CronStore;
-  readonly presence: CronPresence;
-  readonly turns: CronTurns;
-  /** Reports a refusal by the cluster. */
-  readonly failed: (error: unknown) => void;
-};
 
 /** Starts the runs that no timer of this replica announces: requested ones, and with `catchUp` late and unfinished ones. */
 export class RecordFollower {
@@ -30,25 +19,34 @@ export class RecordFollower {
   #isInStep = false;
   #watch: AbortController | null = null;
 
-  constructor(private readonly parts: Parts) {}
+  constructor(
+    private readonly store: FullStorage,
+    private readonly presence: CronPresence,
+    private readonly turns: CronTurns,
+  ) {}
 
   wake(): void {
     this.#woken.abort();
   }
 
-  /** Resolves when the job has stopped, and its run has ended. The first step waits for `wake`. */
-  async follow(core: ClientCore): Promise<void> {
-    const { host, failed } = this.parts;
+  /** Resolves when the job has stopped, and its run has ended. @param failed reports a refusal by the cluster */
+  async follow(announced: () => void, failed: (error: unknown) => void): Promise<void> {
+    const { host, core } = this.store;
     const life = childController(host.stopping);
     const closing = childController(core.closing);
     void whenAborted(closing.signal).then(() => life.abort());
-    for (this.#woken = childController(life.signal); ;) {
+    this.#woken = childController(life.signal);
+    void this.presence.announce(() => {
+      this.wake();
+      announced();
+    });
+    for (;;) {
       await whenAborted(this.#woken.signal);
       if (life.signal.aborted) return closing.abort();
       this.#woken = childController(life.signal);
-      this.#keepWatch(core, life.signal);
+      this.#keepWatch(life.signal);
       this.#isInStep = true;
-      const progress = await this.#step(core).catch((error: unknown): Progress => {
+      const progress = await this.#step().catch((error: unknown): Progress => {
         if (!life.signal.aborted) failed(error);
         return 'pending';
       });
@@ -58,19 +56,19 @@ export class RecordFollower {
     }
   }
 
-  #keepWatch(core: ClientCore, signal: AbortSignal): void {
-    const { store, job } = this.parts;
-    if (store.mayRecord === (this.#watch !== null)) return;
+  #keepWatch(signal: AbortSignal): void {
+    const { core, job, mayRecord } = this.store;
+    if (mayRecord === (this.#watch !== null)) return;
     this.#watch?.abort();
-    this.#watch = store.mayRecord ? childController(signal) : null;
+    this.#watch = mayRecord ? childController(signal) : null;
     if (this.#watch !== null) void RecordWatches.of(core).follow(job.name, this.#changed, this.#watch.signal);
   }
 
   readonly #changed: RecordListener = (change) => {
     if (change === null) return this.wake();
-    const { job, pause, request, replicas } = this.parts.store.keys;
+    const { job, pause, request, replicas } = this.store.keys;
     const { key, isDeleted } = change;
-    if (key === request && !isDeleted) this.parts.turns.current?.run.makeWay();
+    if (key === request && !isDeleted) this.turns.current?.run.send('wanted');
     if (key === job) this.#isMixed = true;
     const hasLeft = this.#isMixed && isDeleted && key.startsWith(replicas);
     if (hasLeft && this.#isInStep) void this.#repairMeanwhile();
@@ -79,24 +77,23 @@ export class RecordFollower {
 
   /** A step can last as long as a run, and the service may die before the next one. */
   async #repairMeanwhile(): Promise<void> {
-    const { host, store, presence } = this.parts;
-    if (store.core === undefined || host.stopping.aborted) return;
     try {
-      await presence.repair(store.core, await store.readRecords(store.core));
+      if (!this.store.host.stopping.aborted) await this.presence.repair(await this.store.readRecords());
     } catch {
       // The next step tries again, and reports a refusal.
     }
   }
 
-  async #step(core: ClientCore): Promise<Progress> {
-    const { host, job, store, presence, turns } = this.parts;
+  async #step(): Promise<Progress> {
+    const { store, presence, turns } = this;
+    const { host, job, core } = store;
     if (!store.mayRecord) return 'idle';
     // Changes that arrive during the read may not be in it.
     this.#isMixed = true;
     const view = await turns.unlessStopping(store.read());
     this.isPaused = view.pause !== null;
     this.#isMixed = hasOtherSchedules(view, job);
-    if (store.mayRecord) await turns.unlessStopping(presence.repair(core, view).then(() => view));
+    if (store.mayRecord) await turns.unlessStopping(presence.repair(view).then(() => view));
     const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs: null, service: core.instance?.name });
     if (decision === null) {
       // A replica that may catch up takes one turn at its start, which also warns of a claim from a wrong clock.
@@ -106,7 +103,7 @@ export class RecordFollower {
     // A restored backup must not make a replica start again what it has seen claimed.
     if (decision.type === 'start' && decision.reason === 'due' && decision.fireTimeMs === turns.claimedMs)
       return 'idle';
-    if (view.request !== null) turns.current?.run.makeWay();
+    if (view.request !== null) turns.current?.run.send('wanted');
     await turns.current?.over;
     if (view.request === null) await turns.rested;
     return turns.take({ firedMs: null, fireTimeMs: decision.fireTimeMs });

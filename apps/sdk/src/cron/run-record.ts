@@ -1,5 +1,5 @@
-import type { CronRunRecord } from '@latchkey/contracts';
-import { isOffSchedule, type JobView } from '@latchkey/job-status';
+import type { CronRunRecord, WireComparison } from '@latchkey/contracts';
+import { isOffSchedule, type JobView, type KeyChange, type RunEnd } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { storedError } from '../jobs/failures.js';
@@ -9,24 +9,21 @@ import { toBytes } from '../kv/text-codec.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import { CheckpointWriter } from '../partitions/checkpoint-writer.js';
 import type { RequestPort } from '../requests/request-port.js';
+import type { ClaimStorage } from './claim-storage.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
-import type { CronStore } from './cron-store.js';
 import type { Start } from './decision.js';
 import { givenUp, MAX_INTERRUPTIONS, streakOf, TOO_MANY_INTERRUPTIONS } from './interruptions.js';
+import type { StoredRun } from './job-ports.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites, checkpointKey, endChange, resumesCheckpoint, startChange } from './record-changes.js';
 
 const RETRY_DELAY_MS = 1_000;
 
-export type RunNote = Pick<CronRunRecord, 'interruptedBy' | 'timedOutAtMs'>;
-export type RunEnd = RunNote & Pick<CronRunRecord, 'outcome'>;
-
-type Parts = {
-  readonly host: CronHost;
-  readonly job: CronDefinition;
-  readonly store: CronStore;
-  readonly core: ClientCore;
-  readonly hold: HeldEntry;
+type RunNote = Omit<RunEnd, 'outcome'>;
+type Records = Readonly<{ host: CronHost; job: CronDefinition; core: ClientCore; claims: ClaimStorage }> & {
+  readRecords(): Promise<JobView>;
+  commit(view: JobView, change: KeyChange, conditions?: readonly WireComparison[]): Promise<JobView | null>;
+  warnOnce(topic: string, message: string): void;
 };
 
 const throughOutages = ({ requests, config }: ClientCore, signal: AbortSignal): RequestPort => ({
@@ -45,18 +42,20 @@ const throughOutages = ({ requests, config }: ClientCore, signal: AbortSignal): 
 });
 
 /** What one run stores: its start, its checkpoints and its outcome. */
-export class RunRecord {
+export class RunRecord implements StoredRun {
   checkpoint: unknown;
+  saves: Promise<unknown> | undefined;
   #record: CronRunRecord;
   #writer: CheckpointWriter | undefined;
   #noted: Promise<void> | undefined;
 
   constructor(
-    private readonly parts: Parts,
+    private readonly store: Records,
+    private readonly hold: HeldEntry,
     private view: JobView,
     private readonly start: Start,
   ) {
-    const { host, job, core, hold } = parts;
+    const { host, job, core } = store;
     const { fireTimeMs, attempt, lostLocks, request } = start;
     this.#record = {
       fireTimeMs,
@@ -75,61 +74,70 @@ export class RunRecord {
     };
   }
 
-  /** Claims the fire time and records the start. Returns false if the lock was lost or the records have changed, as when it gives up. */
-  async begin(): Promise<boolean> {
-    const { view, start } = this;
-    const { store, core, hold } = this.parts;
-    const saved = resumesCheckpoint(view, start) ? await store.kv.get(checkpointKey(view, start.fireTimeMs)) : null;
+  get usesCheckpoints(): boolean {
+    return this.saves !== undefined || this.checkpoint !== undefined;
+  }
+
+  async begin(): Promise<this | null> {
+    const { view, start, store, hold } = this;
+    const { kv } = store.claims.client;
+    const saved = resumesCheckpoint(view, start) ? await kv.get(checkpointKey(view, start.fireTimeMs)) : null;
     this.checkpoint = saved === null ? undefined : jsonOf(saved);
     const unfinished = start.reason === 'unfinished' ? view[start.slot] : null;
     const streak = streakOf(unfinished, JSON.stringify(this.checkpoint));
     if (unfinished !== null && (streak.interruptions ?? 0) >= MAX_INTERRUPTIONS) return this.#giveUp(unfinished);
     this.#record = { ...this.#record, ...streak };
     const started = await store
-      .commit(core, view, startChange(view, start, this.#record), whileHeld(hold))
+      .commit(view, startChange(view, start, this.#record), whileHeld(hold))
       .catch((error: unknown) => {
         // If the start was stored, it must not look like a crash.
         if (hasCode(error, 'OUTCOME_UNKNOWN'))
           void this.#store(this.#ended({ outcome: 'interrupted', interruptedBy: 'lostLock' }, error), null);
         throw error;
       });
-    if (started === null) return false;
+    if (started === null) return null;
     this.view = started;
     hold.signal.addEventListener('abort', this.#noteRelease);
-    return true;
+    return this;
   }
 
-  async #giveUp(unfinished: CronRunRecord): Promise<false> {
-    const { store, core, hold, host, job } = this.parts;
+  async #giveUp(unfinished: CronRunRecord): Promise<null> {
+    const { host, job } = this.store;
     const change = endChange(this.view, this.start.slot, givenUp(unfinished, host.clock.nowMs()));
-    if (change !== null && (await store.commit(core, this.view, change, whileHeld(hold))) !== null)
+    if (change !== null && (await this.store.commit(this.view, change, whileHeld(this.hold))) !== null)
       host.log.error(
         `${job.name} gives up on ${timeOf(unfinished.fireTimeMs)}: ${TOO_MANY_INTERRUPTIONS}. Check whether the run makes its process restart, as by failing a liveness probe`,
       );
-    return false;
+    return null;
   }
 
   /** It retries through an outage until the run's signal aborts, because a run that throws is not repeated. */
   save(checkpoint: unknown, signal: AbortSignal): Promise<void> {
-    this.#writer ??= new CheckpointWriter(throughOutages(this.parts.core, signal));
-    return this.#writer.save(this.parts.hold, checkpointKey(this.view, this.start.fireTimeMs), checkpoint);
+    const { job, core } = this.store;
+    const warning = `${job.name} saves checkpoints, but without catchUp only "latchkey jobs --run" resumes a run`;
+    if (!job.catchUp) this.store.warnOnce('save', warning);
+    this.#writer ??= new CheckpointWriter(throughOutages(core, signal));
+    const saving = this.#writer.save(this.hold, checkpointKey(this.view, this.start.fireTimeMs), checkpoint);
+    this.saves = Promise.allSettled([this.saves, saving]).then(() => undefined);
+    return saving;
   }
 
-  /** Stores why the run is about to end, in case its process ends first. Only a timeout replaces a note. Never rejects. */
+  /** Only a timeout replaces a note. */
   note(note: RunNote): Promise<void> {
     if (this.#noted === undefined) return (this.#noted = this.#putNote(note));
     return note.timedOutAtMs === undefined ? this.#noted : this.#noted.then(() => this.#putNote(note));
   }
 
   async #putNote(note: RunNote): Promise<void> {
-    const { core, hold } = this.parts;
+    const { core } = this.store;
+    const { lease } = this.hold.parts;
     const key = this.view.keys[this.start.slot];
     const { modRevision: ifRevision = 0, value: before = '' } = this.view.records.get(key) ?? {};
     const value = JSON.stringify({ ...this.#record, ...note }).padEnd(before.length);
     do {
       try {
         // The session is named, and nothing is awaited first, so that the note is sent even if `close()` has begun.
-        const session = hold.parts.lease.isLive ? { session: hold.parts.lease.id } : {};
+        const session = lease.isLive ? { session: lease.id } : {};
         const { revision } = await core.requests.call({ op: 'put', key, value: toBytes(value), ifRevision }, session);
         return void (this.view = afterWrites(this.view, [{ key, value }], revision));
       } catch (error) {
@@ -138,26 +146,25 @@ export class RunRecord {
     } while (await core.config.sleeps.sleep(RETRY_DELAY_MS));
   }
 
-  /** Stores the outcome. Never rejects. */
   end(end: RunEnd, error: unknown): Promise<void> {
-    this.parts.hold.signal.removeEventListener('abort', this.#noteRelease);
+    this.hold.signal.removeEventListener('abort', this.#noteRelease);
     return this.#store(this.#ended(end, error), this.view);
   }
 
   #ended(end: RunEnd, error: unknown): CronRunRecord {
-    const { core, host } = this.parts;
+    const { core, host } = this.store;
     const text = error === undefined ? null : storedError(core, error);
     return { ...this.#record, ...end, endedAtMs: host.clock.nowMs(), error: text };
   }
 
   /** It retries through an outage, because a run without an outcome counts as crashed. */
   async #store(record: CronRunRecord, known: JobView | null): Promise<void> {
-    const { store, core, host, job } = this.parts;
+    const { core, host, job } = this.store;
     for (let view = known; ; view = null) {
       try {
-        view ??= await store.readRecords(core);
+        view ??= await this.store.readRecords();
         const change = endChange(view, this.start.slot, record);
-        if (change === null || (await store.commit(core, view, change))) return;
+        if (change === null || (await this.store.commit(view, change))) return;
       } catch (error) {
         if (hasCode(error, 'CLIENT_CLOSED')) return;
         if (hasCode(error, 'QUOTA_EXCEEDED') && record.error !== null)
@@ -171,10 +178,8 @@ export class RunRecord {
 
   /** The signal aborts before a release is sent, so the next holder finds this key and does not take the run for crashed. */
   readonly #noteRelease = (): void => {
-    const { store, hold } = this.parts;
-    if (hold.isReleased)
-      store.kv
-        .put(store.keys.released, String(hold.fencingToken), { lease: hold.parts.lease.id })
-        .catch(() => undefined);
+    const { client, keys } = this.store.claims;
+    const { isReleased, fencingToken, parts } = this.hold;
+    if (isReleased) client.kv.put(keys.released, `${fencingToken}`, { lease: parts.lease.id }).catch(() => undefined);
   };
 }

@@ -1,7 +1,7 @@
 // Pause, resume, history and removal. The SDK, the CLI and the dashboard all call these.
 import { ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
 import type { KeyWrite } from '../control-store.js';
-import { isFinished } from './attempts.js';
+import { isFinished } from './outcomes.js';
 import { latestFireMs, MISSED_AFTER_MS } from './fire-times.js';
 import type { JobEvent, JobRun } from './job-events.js';
 import { whoIgnoresControls } from './job-problems.js';

@@ -36,12 +36,3 @@ export type JobSummary = {
   /** The fire time of each run that was taken for crashed, and then reported that it had only been interrupted. */
   readonly refunds: readonly number[];
 };
-
-/** A stored run as people see it. @param isAlive whether a run that has stored no end still has its lock or session */
-export function runOf(record: CronRunRecord, isAlive: boolean): JobRun {
-  const { outcome, timedOutAtMs, interruptedBy } = record;
-  if (outcome === 'running' && isAlive) return record;
-  if (timedOutAtMs !== undefined) return { ...record, outcome: 'timedOut' };
-  if (outcome === 'running') return { ...record, outcome: interruptedBy === 'stop' ? 'interrupted' : 'crashed' };
-  return interruptedBy === 'crash' ? { ...record, outcome: 'crashed' } : record;
-}

@@ -1,8 +1,9 @@
 import type { CronReplicaRecord, CronRequestRecord, CronSchedule, Requester } from '@latchkey/contracts';
 import { firstFireTimeIn, latestPlausible, MISSED_AFTER_MS } from './fire-times.js';
-import { runOf, type JobRun } from './job-events.js';
+import type { JobRun } from './job-events.js';
 import type { IsAlive, JobView } from './job-view.js';
 import type { Ledger } from './ledger.js';
+import { runOf } from './outcomes.js';
 import { nextOfAny } from './schedules.js';
 
 /** How long a run may take to return after its timeout. */

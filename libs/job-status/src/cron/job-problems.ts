@@ -1,5 +1,5 @@
 import type { CronReplicaRecord } from '@latchkey/contracts';
-import { MAX_ATTEMPTS } from './attempts.js';
+import { MAX_ATTEMPTS } from './outcomes.js';
 import { MAX_AHEAD_MS } from './fire-times.js';
 import type { JobRun, JobSummary } from './job-events.js';
 import type { JobFacts } from './job-facts.js';

@@ -1,8 +1,9 @@
 import type { KeyWrite } from '../control-store.js';
 import { jsonIn } from '../key-reader.js';
 import { fireTimesIn, latestPlausible } from './fire-times.js';
-import { runOf, type JobEvent, type JobRun, type JobSummary, type RunSlot } from './job-events.js';
+import type { JobEvent, JobRun, JobSummary, RunSlot } from './job-events.js';
 import { objectsOf, type IsAlive, type JobView } from './job-view.js';
+import { runOf } from './outcomes.js';
 
 export const MAX_HISTORY_EVENTS = 30;
 const MAX_REFUNDS = 8;

@@ -1,6 +1,6 @@
 import type { CronRequestRecord } from '@latchkey/contracts';
 import { codeOf, ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
-import { isFinished, nextAttempt, whyGivenUp } from './attempts.js';
+import { isFinished, nextAttempt, whyGivenUp } from './outcomes.js';
 import { latestFireMs, latestPlausible } from './fire-times.js';
 import { changeJob, readJob, type JobReading } from './job-controls.js';
 import type { JobRun } from './job-events.js';

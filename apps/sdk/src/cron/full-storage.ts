@@ -1,37 +1,36 @@
-import { CronKeys, type WireComparison } from '@latchkey/contracts';
+import type { CronKeys, WireComparison, WireOperation } from '@latchkey/contracts';
 import { readJobView, viewOf, type JobView, type KeyChange } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
-import { CORES } from '../client-internals.js';
 import { hasCode, type LatchkeyError } from '../errors/latchkey-error.js';
 import { checkJobAccess, checkKeyAccess } from '../jobs/access.js';
 import { addGrantCommands } from '../jobs/grant-commands.js';
 import { commitChange, rangeReaderOf } from '../jobs/sdk-control-store.js';
-import { KvClient } from '../kv/kv-client.js';
+import { compare } from '../kv/comparison.js';
+import { toText } from '../kv/text-codec.js';
+import type { HeldEntry } from '../locks/held-entry.js';
+import { withCheckedClaim, type ClaimStorage } from './claim-storage.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
-import { readForFireTime } from './fire-time-read.js';
+import type { Start } from './decision.js';
 import { HistoryRoom, shortened } from './history-room.js';
+import type { JobStorage, StoredRun } from './job-ports.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites } from './record-changes.js';
+import { RunRecord } from './run-record.js';
 
-/** Reads and writes the keys of one job. Without a grant on its records, the claim alone is enough to run it. */
-export class CronStore {
+/** Reads and writes all keys of one job. Without a grant on its records or room for them, it falls back on the claim. */
+export class FullStorage implements JobStorage {
   readonly keys: CronKeys;
-  /** The client's core. Undefined if a test has replaced the client, whose double then sees only the claim. */
-  readonly core: ClientCore | undefined;
+  readonly readClaim: JobStorage['readClaim'] = () => this.claims.readClaim();
   mayRecord = true;
   readonly #warned = new Set<string>();
 
   constructor(
-    private readonly host: CronHost,
-    private readonly job: CronDefinition,
+    readonly host: CronHost,
+    readonly job: CronDefinition,
+    readonly core: ClientCore,
+    readonly claims: ClaimStorage,
   ) {
-    this.keys = new CronKeys(job.name);
-    this.core = CORES.get(host.client);
-  }
-
-  get kv(): KvClient {
-    // The application's tests may spy on `client.kv`, and expect only their own calls.
-    return this.core === undefined ? this.host.client.kv : new KvClient(this.core.requests, this.core.watches);
+    this.keys = claims.keys;
   }
 
   warnOnce(topic: string, message: string): void {
@@ -40,7 +39,6 @@ export class CronStore {
   }
 
   async checkAccess(): Promise<void> {
-    if (this.core === undefined) return;
     await checkJobAccess(this.core, 'job', this.job.name);
     await checkKeyAccess(this.core, this.keys.records).catch((error: unknown) => {
       if (!hasCode(error, 'PERMISSION_DENIED')) throw error;
@@ -58,21 +56,10 @@ export class CronStore {
     this.warnOnce('grant', `"latchkey jobs" will show only the last fire time of ${name}: ${refusal.message}`);
   }
 
-  /** A view that has nothing but the claim. */
-  async readClaim(): Promise<JobView> {
-    const key = this.keys.claim;
-    const entry = await this.kv.get(key);
-    const records =
-      entry === null ? [] : [{ key, value: entry.text(), createRevision: 0, modRevision: entry.modRevision }];
-    return withCheckedClaim(viewOf(this.job.name, records, 0));
-  }
-
-  /** All records, or only the claim if they are out of reach or if `unlessClaimedMs` is the claimed fire time. */
   async read(unlessClaimedMs: number | null = null): Promise<JobView> {
-    if (this.core === undefined || !this.mayRecord) return this.readClaim();
+    if (!this.mayRecord) return this.readClaim();
     try {
-      if (unlessClaimedMs === null) return await this.readRecords(this.core);
-      return withCheckedClaim(await readForFireTime(this.core, this.job.name, unlessClaimedMs));
+      return await (unlessClaimedMs === null ? this.readRecords() : this.#readUnlessClaimed(unlessClaimedMs));
     } catch (error) {
       if (this.job.catchUp || !hasCode(error, 'PERMISSION_DENIED')) throw error;
       const view = await this.readClaim();
@@ -81,28 +68,49 @@ export class CronStore {
     }
   }
 
-  async readRecords(core: ClientCore): Promise<JobView> {
-    return withCheckedClaim(await readJobView(rangeReaderOf(core), this.job.name));
+  async readRecords(): Promise<JobView> {
+    return withCheckedClaim(await readJobView(rangeReaderOf(this.core), this.job.name));
   }
 
-  async claimWithoutRecord({ records }: JobView, fireTimeMs: number): Promise<void> {
-    const key = this.keys.claim;
-    await this.kv.put(key, timeOf(fireTimeMs), { ifRevision: records.get(key)?.modRevision ?? 0 });
+  /** One request, because the identity may have a rate limit. All replicas but one find the fire time claimed. */
+  async #readUnlessClaimed(fireTimeMs: number): Promise<JobView> {
+    const { claim, job, run, extra, released, pause, request, summary, history, replicas, checkpoints } = this.keys;
+    const read = (key: string): WireOperation => ({ op: 'range', range: { key } });
+    const { responses, revision } = await this.core.requests.call({
+      op: 'txn',
+      compare: [compare(claim).value.equals(timeOf(fireTimeMs))],
+      success: [read(claim)],
+      failure: [
+        ...[claim, job, run, extra, released, pause, request, summary, history].map(read),
+        { op: 'range', range: { prefix: replicas } },
+        { op: 'range', range: { prefix: checkpoints }, keysOnly: true },
+      ],
+    });
+    const found = responses.flatMap((response) => (response.op === 'range' ? response.records : []));
+    const records = found.map((record) => ({ ...record, value: toText(record.value) }));
+    return withCheckedClaim(viewOf(this.job.name, records, revision));
+  }
+
+  async begin(view: JobView, start: Start, entry: HeldEntry): Promise<StoredRun | null> {
+    if (!this.mayRecord) return this.claims.begin(view, start);
+    try {
+      return await new RunRecord(this, entry, view, start).begin();
+    } catch (error) {
+      if (this.job.catchUp || start.request || !hasCode(error, 'PERMISSION_DENIED', 'QUOTA_EXCEEDED')) throw error;
+      const run = await this.claims.begin(view, start);
+      if (error.code === 'PERMISSION_DENIED') this.stopRecording(error);
+      return run;
+    }
   }
 
   /**
    * Returns the view after the change, or null if a condition did not hold. A job matters more than its history, so a
    * change for which the cluster has no room is sent again without that, and then without the summary.
    */
-  async commit(
-    core: ClientCore,
-    view: JobView,
-    change: KeyChange,
-    conditions?: readonly WireComparison[],
-  ): Promise<JobView | null> {
+  async commit(view: JobView, change: KeyChange, conditions?: readonly WireComparison[]): Promise<JobView | null> {
     try {
-      const writes = this.#fitted(core, change.writes);
-      const revision = await commitChange(core, { ...change, writes }, conditions);
+      const writes = this.#fitted(change.writes);
+      const revision = await commitChange(this.core, { ...change, writes }, conditions);
       return revision === null ? null : afterWrites(view, writes, revision);
     } catch (error) {
       const optional: readonly string[] = [this.keys.history, this.keys.summary];
@@ -112,12 +120,12 @@ export class CronStore {
       // At the quota both wait, so that a later writer enters the run in both.
       const dropped = error.code === 'TOO_LARGE' ? present.slice(0, 1) : present;
       const writes = change.writes.filter(({ key }) => !dropped.includes(key));
-      return this.commit(core, view, { ...change, writes }, conditions);
+      return this.commit(view, { ...change, writes }, conditions);
     }
   }
 
-  #fitted(core: ClientCore, writes: KeyChange['writes']): KeyChange['writes'] {
-    const room = HistoryRoom.of(core);
+  #fitted(writes: KeyChange['writes']): KeyChange['writes'] {
+    const room = HistoryRoom.of(this.core);
     room.refresh();
     return writes.map((write) => {
       if (write.key !== this.keys.history || write.value === null) return write;
@@ -130,13 +138,4 @@ export class CronStore {
       return { ...write, value };
     });
   }
-}
-
-/** Replicas accept any text that `Date` can read, as when an operator has set the claim by hand. */
-function withCheckedClaim(view: JobView): JobView {
-  const text = view.records.get(view.keys.claim)?.value;
-  const claimMs = text === undefined ? -Infinity : Date.parse(text);
-  if (Number.isNaN(claimMs))
-    throw new Error(`the key ${view.keys.claim} holds no fire time; delete it or rename the job`);
-  return { ...view, claimMs };
 }
