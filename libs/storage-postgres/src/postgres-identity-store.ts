@@ -18,6 +18,7 @@ import {
   writePeers,
   writeVoteWanted,
 } from './identity/identity-writer.js';
+import type { KeptConnection } from './connection/kept-connection.js';
 import { storeFailure, type FailureStage } from './connection/postgres-failure.js';
 import type { PostgresCheckpointStore } from './postgres-checkpoint-store.js';
 import type { PostgresLogStore } from './postgres-log-store.js';
@@ -43,6 +44,7 @@ export class PostgresIdentityStore implements IdentityStore {
   constructor(
     private readonly logStore: PostgresLogStore,
     private readonly checkpoints: PostgresCheckpointStore,
+    private readonly kept?: KeptConnection,
   ) {}
 
   /**
@@ -89,7 +91,12 @@ export class PostgresIdentityStore implements IdentityStore {
     return this.checkpoints.reset(() => this.logStore.reset(history));
   }
 
-  testWrite(): Promise<void> {
+  async testWrite({ isRoutine = false } = {}): Promise<void> {
+    try {
+      if (isRoutine && this.kept !== undefined) return await this.kept.use(({ client }) => testWrite(client));
+    } catch {
+      // A new connection tells a failing store from a lost connection, and reports the cause.
+    }
     return this.onConnection('writing', ({ client }) => testWrite(client));
   }
 

@@ -1,9 +1,12 @@
 import type { CheckpointStore, IdentityStore, LogStore, StoreVerifier } from '@latchkey/replica';
+import { KeptConnection } from './connection/kept-connection.js';
+import { sessionName } from './connection/session-names.js';
 import { durabilityWaivers } from './connection/server-check.js';
 import { PostgresCheckpointStore } from './postgres-checkpoint-store.js';
 import { PostgresIdentityStore } from './postgres-identity-store.js';
 import { PostgresLogStore, type PostgresLogStoreOptions } from './postgres-log-store.js';
 import { PostgresVerifier } from './postgres-verifier.js';
+import { HashingVerifier } from './scrub/hashing-verifier.js';
 import { StoreUpkeep } from './upkeep/store-upkeep.js';
 
 export type PostgresStores = {
@@ -20,10 +23,12 @@ export type PostgresStores = {
 export function createPostgresStores(options: PostgresLogStoreOptions): PostgresStores {
   const logStore = new PostgresLogStore(options);
   const checkpoints = new PostgresCheckpointStore(logStore);
-  const identity = new PostgresIdentityStore(logStore, checkpoints);
-  const verifier = new PostgresVerifier(logStore);
+  const { url, nodeId, claimedAs } = options;
+  const kept = claimedAs === undefined ? undefined : new KeptConnection(url, sessionName(nodeId, 'verify'));
+  const identity = new PostgresIdentityStore(logStore, checkpoints, kept);
+  const verifier = kept === undefined ? new PostgresVerifier(logStore) : new HashingVerifier(logStore, kept);
   const upkeep = new StoreUpkeep(logStore, checkpoints);
-  logStore.setCompanions(checkpoints, identity, verifier, ...(options.claimedAs === undefined ? [] : [upkeep]));
+  logStore.setCompanions(checkpoints, identity, verifier, ...(claimedAs === undefined ? [] : [upkeep]));
   const bloat = (): readonly string[] => upkeep.problems();
-  return { logStore, checkpoints, identity, verifier, bloat, durabilityWaivers: durabilityWaivers(options.url) };
+  return { logStore, checkpoints, identity, verifier, bloat, durabilityWaivers: durabilityWaivers(url) };
 }

@@ -1,27 +1,19 @@
-import { invariant, InvariantViolation } from '@latchkey/raft';
+import { invariant } from '@latchkey/raft';
 import { LogStoreError, type StoreVerifier, type VerifiedPage } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
-import type { EntityManager } from 'typeorm';
-import { readClaims } from './identity/claim-record.js';
 import { readRecord } from './checkpoint/checkpoint-record.js';
-import { refusalOf } from './checkpoint/checkpoint-save.js';
-import { shownAddress } from './connection/database-address.js';
-import { readPeers, readSelf } from './identity/identity-record.js';
 import { verifyLogPage, type LogPage, type VerifiedRow } from './log/log-verifier.js';
-import { countStatements } from './connection/pg-internals.js';
-import { storeFailure } from './connection/postgres-failure.js';
 import type { PostgresLogStore } from './postgres-log-store.js';
-import { BATCH_TABLE, IDENTITY_TABLE, PAGE_TABLE, ROW_TABLE } from './schema-names.js';
+import { BATCH_TABLE, IDENTITY_TABLE } from './schema-names.js';
 import { StateRowReader } from './checkpoint/state-row-reader.js';
 import { verifyRowTotals } from './checkpoint/state-verifier.js';
 import { sessionName } from './connection/session-names.js';
 import { StoreConnection } from './connection/store-connection.js';
-
-/** The name in reports for the two state tables, which are read together. */
-const STATE_TABLES = `${ROW_TABLE} and ${PAGE_TABLE}`;
+import { guarded, STATE_TABLES, underClaim, verifyIdentity } from './scrub/scrub-steps.js';
 
 const PAGES_PER_FETCH = 4;
 
+/** The scrub of a node with a database of its own. It fetches every row in each pass. */
 export class PostgresVerifier implements StoreVerifier {
   private readonly connections = new Set<StoreConnection>();
   private isClosed = false;
@@ -30,16 +22,14 @@ export class PostgresVerifier implements StoreVerifier {
 
   async *verify({ maxBytesPerPage }: { readonly maxBytesPerPage: number }): AsyncIterable<VerifiedPage> {
     invariant(!this.isClosed, 'a closed store was used');
-    const { url, nodeId, claimedAs } = this.logStore.options;
+    const { url, nodeId } = this.logStore.options;
     const connection = await this.guarded('the database', () =>
       StoreConnection.open(url, sessionName(nodeId, 'verify')),
     );
     this.connections.add(connection);
     try {
       if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed during the operation');
-      const takeCount = countStatements(connection.client);
-      for await (const page of this.pages(connection, maxBytesPerPage))
-        yield claimedAs === undefined ? page : { ...page, statementCount: takeCount() };
+      yield* this.pages(connection, maxBytesPerPage);
     } finally {
       this.connections.delete(connection);
       await connection.end();
@@ -53,18 +43,9 @@ export class PostgresVerifier implements StoreVerifier {
   }
 
   private async *pages({ runner, client }: StoreConnection, maxBytes: number): AsyncIterable<VerifiedPage> {
-    yield await this.identity(runner.manager);
+    yield await this.guarded(IDENTITY_TABLE, () => verifyIdentity(runner.manager));
     yield* this.log(client, maxBytes);
     yield* this.state(client, maxBytes);
-  }
-
-  private identity(manager: EntityManager): Promise<VerifiedPage> {
-    return this.guarded(IDENTITY_TABLE, async () => {
-      await readSelf(manager);
-      const peers = await readPeers(manager);
-      const claims = await readClaims(manager);
-      return { table: IDENTITY_TABLE, rowCount: 1 + peers.length + claims.length, byteCount: 0 };
-    });
   }
 
   private async *log(client: ClientBase, maxBytes: number): AsyncIterable<VerifiedPage> {
@@ -76,15 +57,8 @@ export class PostgresVerifier implements StoreVerifier {
     } while (after !== null);
   }
 
-  private async logPage(client: ClientBase, after: VerifiedRow | null, maxBytes: number): Promise<LogPage> {
-    const claim = this.logStore.lastClaim;
-    invariant(claim !== null, 'the store was verified before it was loaded');
-    try {
-      return await verifyLogPage(client, claim.epoch, { after, maxBytes });
-    } catch (error) {
-      if (!(error instanceof LogStoreError && error.code === 'fenced')) throw error;
-      throw await refusalOf(client, { epoch: claim.epoch, owner: this.logStore.owner });
-    }
+  private logPage(client: ClientBase, after: VerifiedRow | null, maxBytes: number): Promise<LogPage> {
+    return underClaim(this.logStore, client, (epoch) => verifyLogPage(client, epoch, { after, maxBytes }));
   }
 
   /** Verifies the checkpoint's rows. Starts again if another generation replaces them meanwhile. */
@@ -107,15 +81,7 @@ export class PostgresVerifier implements StoreVerifier {
     }
   }
 
-  /** Runs `read`, and adds the table's name to a corruption error. @throws LogStoreError */
-  private async guarded<Result>(table: string, read: () => Promise<Result>): Promise<Result> {
-    try {
-      return await read();
-    } catch (error) {
-      if (error instanceof InvariantViolation) throw error;
-      const failure = storeFailure(error, { stage: 'reading', database: shownAddress(this.logStore.options.url) });
-      if (!(failure instanceof LogStoreError) || failure.code !== 'corrupt') throw failure;
-      throw new LogStoreError('corrupt', `${table}: ${failure.message}`, { cause: error });
-    }
+  private guarded<Result>(table: string, read: () => Promise<Result>): Promise<Result> {
+    return guarded(this.logStore.options.url, table, read);
   }
 }

@@ -28,7 +28,7 @@ import { Metrics } from './metrics.js';
       ): Metrics =>
         new Metrics(countEvents(events, node.state), () => {
           // The next scrape shows the result.
-          node.writeTest.request();
+          node.writeTest.request({ isRoutine: true });
           const { reader } = node.state;
           const { connectedPeers, checkpointLagBytes = 0 } = node.replica.status();
           return {

@@ -26,13 +26,14 @@ export class WriteTest {
   }
 
   /** Starts a test in the background, unless one is running or has just run. */
-  request(): void {
+  request({ isRoutine = false } = {}): void {
     const { store, replica, clock } = this.parts;
     const nowMs = clock.nowMs();
     if (store.testWrite === undefined || this.runningSinceMs !== null) return;
     if (nowMs - (this.testedAtMs ?? -Infinity) < MIN_INTERVAL_MS) return;
     if (!['running', 'admitting'].includes(replica.status().phase)) return;
-    void this.run(nowMs);
+    // A routine test does less, so it must not clear a failure.
+    void this.run(nowMs, isRoutine && this.failure === null);
   }
 
   problems(): string[] {
@@ -43,10 +44,10 @@ export class WriteTest {
     return hangs ? [`a test write to its store has not finished within ${MAX_DURATION_MS / 1_000} s`] : [];
   }
 
-  private async run(startMs: number): Promise<void> {
+  private async run(startMs: number, isRoutine: boolean): Promise<void> {
     this.runningSinceMs = startMs;
     try {
-      await this.parts.store.testWrite?.();
+      await this.parts.store.testWrite?.({ isRoutine });
       this.failure = null;
     } catch (error) {
       // Whatever a store throws, a diagnosis must not stop the node.

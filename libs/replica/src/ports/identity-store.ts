@@ -129,7 +129,8 @@ export interface IdentityStore {
   /**
    * Checks that the whole store, including the log, would accept a write now. Must not change the stored data. Used
    * only for diagnosis: the node does not act on a failure. May overlap all other calls.
+   * @param options `isRoutine` marks the test of a scrape, which recurs all day and may use an open connection
    * @throws LogStoreError
    */
-  testWrite?(): Promise<void>;
+  testWrite?(options?: { readonly isRoutine?: boolean }): Promise<void>;
 }

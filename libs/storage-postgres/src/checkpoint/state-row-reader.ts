@@ -20,6 +20,9 @@ const COUNT_KEY_COPIES = `
     CROSS JOIN LATERAL unnest(p.row_keys) AS r(key)
     WHERE r.key = $2) AS places`;
 
+export const outOfOrder = (): LogStoreError =>
+  new LogStoreError('corrupt', 'the checkpoint is damaged: rows out of order, or one of them twice');
+
 /** Rows of one generation in key order, with verified checksums. */
 export type RowPage = {
   /** The keys and values point into the fetched buffer; they are not copies. */
@@ -91,6 +94,6 @@ export class StateRowReader {
       const { rows } = await this.client.query<{ readonly count: number }>(COUNT_KEY_COPIES, [this.generation, key]);
       if (rows[0] !== undefined && rows[0].count <= 1) return;
     }
-    throw new LogStoreError('corrupt', 'the checkpoint is damaged: rows out of order, or one of them twice');
+    throw outOfOrder();
   }
 }

@@ -95,14 +95,14 @@ export function announcedPid(client: ClientBase): number {
   return 'processID' in client && typeof client.processID === 'number' ? client.processID : 0;
 }
 
-/** Returns a function that tells how many statements the client has completed since its last call. */
+/** Counts the client's statements until the returned function is called. */
 export function countStatements(client: ClientBase): () => number {
   let count = 0;
-  connectionOf(client).on('commandComplete', () => (count += 1));
+  const listener = (): void => void (count += 1);
+  connectionOf(client).on('commandComplete', listener);
   return () => {
-    const counted = count;
-    count = 0;
-    return counted;
+    connectionOf(client).off('commandComplete', listener);
+    return count;
   };
 }
 

@@ -39,7 +39,7 @@ const LOCK_ROW = `SELECT FROM ${IDENTITY_TABLE} FOR KEY SHARE`;
  */
 const TAKE_SPACE = `SET LOCAL work_mem = '64kB'; SELECT count(*) FROM generate_series(1, 10000)`;
 
-/** `IdentityStore.testWrite`, on a connection of its own. @throws LogStoreError unavailable; any error of the client */
+/** `IdentityStore.testWrite`. @throws LogStoreError unavailable; any error of the client */
 export async function testWrite(client: ClientBase): Promise<void> {
   const [missing] = (await client.query<{ privilege: string; name: string }>(MISSING_PRIVILEGE, [TABLES])).rows;
   if (missing !== undefined) {

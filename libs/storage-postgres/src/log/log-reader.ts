@@ -30,8 +30,8 @@ export const BEGIN_READING = `
   BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY;
   LOCK TABLE ${BATCH_TABLE} IN ACCESS SHARE MODE`;
 
-const COLUMNS = 'first_index, last_index, first_term, last_term, previous_checksum, checksum, bytes';
-const COLUMN_COUNT = 7;
+export const COLUMNS = 'first_index, last_index, first_term, last_term, previous_checksum, checksum, bytes';
+export const COLUMN_COUNT = 7;
 
 type BatchColumns = {
   readonly first_index: string;
@@ -175,7 +175,7 @@ async function readLog(client: ClientBase, { base, cut }: CheckpointRecord, entr
 }
 
 /** In the order of `COLUMNS`. */
-function copiedRow(rows: CopiedTuples): LogRow {
+export function copiedRow(rows: CopiedTuples): LogRow {
   const [firstIndex, lastIndex, firstTerm, lastTerm] = [
     rows.readBigint(),
     rows.readBigint(),
@@ -199,7 +199,7 @@ function assertBase({ index, term: found }: LogEntry, base: LogPosition): void {
 }
 
 /** @throws LogStoreError corrupt */
-export function assertFollows(row: LogRow, tail: LogTail): void {
+export function assertFollows(row: Pick<LogRow, 'firstIndex' | 'lastIndex' | 'previousChecksum'>, tail: LogTail): void {
   if (row.firstIndex !== tail.lastIndex + 1) {
     throw new LogStoreError('corrupt', `${nameOf(row)} comes after entry ${tail.lastIndex}: rows are missing`);
   }
