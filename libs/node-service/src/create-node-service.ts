@@ -180,7 +180,7 @@ function attachReports(
     ? new ProcessHealth({ standbys, reader: node.state.reader, keysInUse, isReady, isStoreCorrupt, clock })
     : null;
   const status = new NodeStatus(node, options, processes);
-  const health = new ClusterHealth({ node, events, status, clock });
+  const health = new ClusterHealth({ node, events, status, clock, standbys });
   return {
     status,
     health,

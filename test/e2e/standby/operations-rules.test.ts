@@ -55,6 +55,8 @@ class Listing implements Standbys {
     return this.known;
   }
 
+  async checkLogins(): Promise<void> {}
+
   async refresh(): Promise<boolean> {
     if (this.cutOffBy === null) this.known = this.read();
     return this.cutOffBy === null;

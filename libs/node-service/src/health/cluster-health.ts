@@ -4,12 +4,17 @@ import type { Clock } from '@latchkey/replica';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import type { NodeStatus, NodeStatusResult } from '../cluster/node-status.js';
+import type { Standbys } from '../standby/standbys.js';
 import { FormerVoters } from '../stopping/former-voters.js';
 import type { StopIntent } from '../stopping/stop-verdict.js';
 import { PeerProbes } from './peer-probes.js';
 import { RecentWrites } from './recent-writes.js';
 
+/** A pooled standby hears of the request only with its next heartbeat. */
+const LOGIN_PATIENCE_MS = 1_200;
+
 type HealthParts = {
+  readonly standbys?: Standbys | undefined;
   readonly node: ClusterNode;
   readonly events: NodeEvents;
   readonly status: NodeStatus;
@@ -59,6 +64,7 @@ export class ClusterHealth {
   }
 
   private async collect(): Promise<Health> {
+    if (this.parts.standbys !== undefined) await this.parts.standbys.checkLogins(LOGIN_PATIENCE_MS);
     const own = this.parts.status.status();
     const probed = await this.probeMembers();
     const commitIndex = Math.max(...probed.map(({ report }) => report?.status.commitIndex ?? 0));

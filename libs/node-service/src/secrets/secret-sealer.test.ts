@@ -27,7 +27,13 @@ const listed = (name: string, keys: Keys, rest: Partial<KnownProcess> = {}): Kno
 function seal(own: Keys, other: KnownProcess): string | null {
   const data = { loadedBy: 'x', clusterVersion: 1, keys: keyChecksOf(RIGHT) };
   const processes = (): KnownProcess[] => [listed('x', own, { state: 'active', isSelf: true, data }), other];
-  const standbys = { cutOffBy: null, roundTripMs: 0, processes, refresh: async () => true };
+  const standbys = {
+    cutOffBy: null,
+    roundTripMs: 0,
+    processes,
+    refresh: async () => true,
+    checkLogins: async () => undefined,
+  };
   const cipher = new AesGcmCipher(own, { bytes: (count) => Buffer.alloc(count) });
   return keyIdOf(new SecretSealer(cipher, 'n1', standbys).seal('config/app/password', Buffer.from('"a"')));
 }

@@ -13,6 +13,7 @@ import { whyKeyIsMissing } from '../secrets/key-agreement.js';
 import type { CandidateNode, ElectionHost, Readiness, Route } from './election-host.js';
 import { CLAIM_PAUSE_MS, EAGER_BEAT_MS, HANDOVER_MS } from './election-times.js';
 import { Heartbeat } from './heartbeat.js';
+import { LoginChecks } from './login-checks.js';
 import type { NodeFacts } from './node-facts.js';
 import { RosterWatch } from './roster-watch.js';
 import type { Stance } from './stance.js';
@@ -55,6 +56,7 @@ export class Election implements Standbys {
   private readonly watch = new RosterWatch();
   private readonly heartbeat: Heartbeat;
   private readonly succession: Succession;
+  private readonly logins: LoginChecks;
   private current: Candidacy | null = null;
   /** The last candidacy that served. Its state may be the only good copy, until the store has been loaded again. */
   private former: Candidacy | null = null;
@@ -71,11 +73,12 @@ export class Election implements Standbys {
 
   constructor(private readonly parts: ElectionParts) {
     this.succession = new Succession(parts.self);
+    this.logins = new LoginChecks(this, parts.clock);
     this.heartbeat = new Heartbeat({
       clock: parts.clock,
       beat: () => {
         if (!this.isStopping) this.followNode();
-        return parts.roster.beat(this.entry());
+        return parts.roster.beat(this.entry(), this.logins.areWanted);
       },
       onView: (view, pausedMs) => this.decide(view, pausedMs),
       onError: (error) => this.rosterFailed(error),
@@ -127,6 +130,10 @@ export class Election implements Standbys {
 
   refresh(): Promise<boolean> {
     return this.heartbeat.next();
+  }
+
+  checkLogins(patienceMs: number): Promise<void> {
+    return this.logins.request(patienceMs);
   }
 
   /** Stops the node and lets a standby take over. Clients are forwarded to that one until `close`. */

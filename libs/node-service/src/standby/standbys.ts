@@ -15,4 +15,6 @@ export interface Standbys {
   processes(): readonly KnownProcess[];
   /** Reads the list again. Resolves with false if the database did not respond in time. */
   refresh(): Promise<boolean>;
+  /** Has the standbys try a login, which an idle one seldom does. Resolves when all have, or after `patienceMs`. */
+  checkLogins(patienceMs: number): Promise<void>;
 }

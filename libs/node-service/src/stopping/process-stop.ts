@@ -36,6 +36,7 @@ export class ProcessStop {
   /** @throws WireError if the request does not identify one process */
   async ask(request: StopRequest): Promise<StopVerdict & { readonly process: string }> {
     const { health, clock, logger } = this.parts;
+    await health.standbys.checkLogins(0);
     let isCurrent = await health.standbys.refresh();
     const process = this.find(request);
     const startMs = clock.nowMs();
@@ -43,7 +44,8 @@ export class ProcessStop {
     this.waitingUntilMs.set(process.contact.publicKey, startMs + WAITING_MS);
     // A standby that froze a moment ago still counts as live, so only a heartbeat after the request proves anything.
     const before = new Map(health.processes().map(({ id, heartbeat }) => [id, heartbeat]));
-    const hasBeaten = ({ id, heartbeat }: KnownProcess): boolean => heartbeat !== before.get(id);
+    const hasBeaten = ({ id, heartbeat, isLoginStale }: KnownProcess): boolean =>
+      heartbeat !== before.get(id) && isLoginStale !== true;
     for (;;) {
       const verdict = isCurrent ? this.judge(process, request.takeTurns, hasBeaten) : UNCHECKED;
       if (verdict.safe) {
@@ -97,6 +99,8 @@ export class ProcessStop {
     const successor = others.find((other) => health.problemOf(other) === null && hasBeaten(other));
     if (successor !== undefined) return { safe: true, reason: `${successor.name} can take over` };
     if (others.length === 0) return unsafe('it has no standby; start one, or accept an outage with --shutdown');
-    return unsafe(others.map((other) => `${other.name} ${health.problemOf(other) ?? 'sends no heartbeat'}`).join('; '));
+    const doubtOf = ({ isLoginStale }: KnownProcess): string =>
+      isLoginStale === true ? 'has not shown yet that it can log in' : 'sends no heartbeat';
+    return unsafe(others.map((other) => `${other.name} ${health.problemOf(other) ?? doubtOf(other)}`).join('; '));
   }
 }

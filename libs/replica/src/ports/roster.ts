@@ -62,6 +62,8 @@ export type ListedProcess = ProcessEntry & {
   readonly isPooled?: boolean;
   /** Why a standby could not open a new connection lately, as a takeover must. */
   readonly connectProblem?: string | null;
+  /** That result is older than a few seconds. */
+  readonly isLoginStale?: boolean;
 };
 
 export type RosterView = {
@@ -77,8 +79,11 @@ export type RosterView = {
  * store's claim. Calls reject with a `LogStoreError`.
  */
 export interface Roster {
-  /** Publishes the entry, advances its heartbeat, and then reads. A new id ends the heartbeat of the one before. One call at a time. */
-  beat(own: ProcessEntry): Promise<RosterView>;
+  /**
+   * Publishes the entry, advances its heartbeat, and then reads. A new id ends the heartbeat of the one before. One call at a time.
+   * @param wantsLogins the owner asks the standbys to bring their `connectProblem` up to date
+   */
+  beat(own: ProcessEntry, wantsLogins?: boolean): Promise<RosterView>;
   /** Claims the store for `id`, if `previousOwner` still has it. The next view tells whether it did. */
   claim(id: string, previousOwner: string | null): Promise<void>;
   /** Removes these entries, except the owner's, with the next beat. */

@@ -12,7 +12,7 @@ export const SERVER_INSTANCE = `
   pg_catalog.concat_ws(' ', pg_catalog.date_part('epoch', pg_catalog.pg_postmaster_start_time())::numeric,
     pg_catalog.pg_is_in_recovery(), pg_catalog.pg_relation_filepath('pg_catalog.pg_class'))`;
 
-/** The name of the first column of `TransactionScope.check`. */
+/** The name of the column of `TransactionScope.check`. */
 export const CHECK_COLUMN = 'latchkey_scope';
 /** No setting has this name, so reading it raises an error that quotes it. */
 export const SERVER_CHANGED = 'the server behind the pooler has restarted or was replaced';
@@ -49,7 +49,7 @@ export class TransactionScope {
    * store then checks what it has lost. A pooler hides that from an idle client.
    */
   readonly check: string;
-  /** `assignments` and `check` as one statement. */
+  /** `assignments` and `check` as one statement, whose result is a few bytes. */
   combined = '';
   private settings = INHERITED;
   private readonly checks: string;
@@ -58,11 +58,11 @@ export class TransactionScope {
     this.modes = `ISOLATION LEVEL READ COMMITTED${isReplica ? '' : ', READ WRITE'}`;
     this.checks = `
       pg_catalog.current_setting(
-        CASE ${SERVER_INSTANCE} WHEN ${escapeLiteral(server)} THEN 'role' ELSE '${SERVER_CHANGED}' END) AS ${CHECK_COLUMN},
+        CASE ${SERVER_INSTANCE} WHEN ${escapeLiteral(server)} THEN 'role' ELSE '${SERVER_CHANGED}' END),
       pg_catalog.pg_try_advisory_xact_lock_shared(${MARK_CLASS}, ${mark}),
       CASE pg_catalog.current_setting('default_transaction_read_only')
         WHEN 'on' THEN pg_catalog.set_config('transaction_read_only', 'on', true) END`.replaceAll(/\s+/g, ' ');
-    this.check = `SELECT ${this.checks}`;
+    this.check = `SELECT pg_catalog.num_nulls(${this.checks}) AS ${CHECK_COLUMN}`;
     this.configure(settings);
   }
 
@@ -74,6 +74,6 @@ export class TransactionScope {
     );
     this.assignments = all.map(([name, value]) => `SET LOCAL ${name} TO ${value ?? 'DEFAULT'}`);
     const calls = all.map(([name, value]) => `pg_catalog.set_config('${name}', ${value ?? 'NULL'}, true)`);
-    this.combined = `SELECT ${calls.join(', ')}, ${this.checks}`;
+    this.combined = `SELECT pg_catalog.num_nulls(${calls.join(', ')}, ${this.checks})`;
   }
 }

@@ -11,7 +11,8 @@ const OID_FACTOR = 65_599;
 /** Longer than the others wait for any process. A wrong clock costs its process a reconnection. */
 const REUSE_AFTER_MS = 60_000;
 
-const NOW_MS = `(extract(epoch FROM clock_timestamp()) * 1000)::bigint % ${HALF}`;
+/** In half milliseconds, and even, which leaves the lowest bit for a signal. */
+const NOW = `(extract(epoch FROM clock_timestamp()) * 1000)::bigint * 2 % ${HALF}`;
 
 /**
  * SQL for the upper half of the counter of a heartbeat key; never 0. It differs after a restart, on a replica and in
@@ -22,17 +23,17 @@ const stampOf = (key: string): string => `
         + ${OID_FACTOR} * (SELECT oid::bigint FROM pg_database WHERE datname = current_database())) % ${STAMP_RANGE})`;
 
 const COUNTERS = `
-  (SELECT format('%I.%I', schemaname, sequencename) AS name, last_value / ${HALF} AS stamp, last_value % ${HALF} AS at_ms
+  (SELECT format('%I.%I', schemaname, sequencename) AS name, last_value / ${HALF} AS stamp, last_value % ${HALF} AS beat_at
    FROM pg_sequences WHERE schemaname = '${SCHEMA}' AND sequencename ~ '^${PREFIX}') AS counter`;
 
 /** SQL for a table of `heartbeat_key` and `counted`, the heartbeat. */
 export const COUNTED_HEARTBEATS = `
-  SELECT heartbeat_key, max(stamp || ' at ' || at_ms) AS counted
+  SELECT heartbeat_key, max(beat_at) AS counted
   FROM ${PROCESS_TABLE} JOIN ${COUNTERS} ON stamp = ${stampOf('heartbeat_key')} GROUP BY heartbeat_key`;
 
-/** SQL that advances the counter of the key in $1. It is null if the key has none. */
+/** SQL that advances the counter of the key in $2, with the signal in $3. It is null if the key has none. */
 export const ADVANCE_COUNTER = `
-  (SELECT max(setval(name, stamp * ${HALF} + ${NOW_MS})) FROM ${COUNTERS} WHERE stamp = ${stampOf('$1::integer')})`;
+  (SELECT max(setval(name, stamp * ${HALF} + ${NOW} + $3::integer)) FROM ${COUNTERS} WHERE stamp = ${stampOf('$2::integer')})`;
 
 /** Ends the heartbeat of the key in $1. */
 export const RELEASE_COUNTER = `SELECT setval(name, 1) FROM ${COUNTERS} WHERE stamp = ${stampOf('$1::integer')}`;
@@ -54,7 +55,7 @@ export function takeCounter(key: number, publish: string): string {
       IF own IS NULL THEN RETURN; END IF;
       SELECT name INTO taken FROM ${COUNTERS} LEFT JOIN ${PROCESS_TABLE} ON stamp = ${stampOf('heartbeat_key')}
       WHERE id IS NULL OR entry -> 'contact' = own
-         OR (abs(${NOW_MS} - at_ms) > ${REUSE_AFTER_MS} AND id IS DISTINCT FROM (SELECT owner FROM ${IDENTITY_TABLE}))
+         OR (abs(${NOW} - beat_at) / 2 > ${REUSE_AFTER_MS} AND id IS DISTINCT FROM (SELECT owner FROM ${IDENTITY_TABLE}))
       ORDER BY entry -> 'contact' = own DESC NULLS LAST, name LIMIT 1;
       IF taken IS NULL THEN
         SELECT '${SCHEMA}.${PREFIX}' || min(number) INTO taken FROM generate_series(1, 1 + (SELECT count(*) FROM ${COUNTERS})) AS number
@@ -62,6 +63,6 @@ export function takeCounter(key: number, publish: string): string {
         EXECUTE format('CREATE SEQUENCE %1$s; ALTER SEQUENCE %1$s OWNER TO %2$s; ALTER SEQUENCE %1$s OWNED BY ${PROCESS_TABLE}.heartbeat_key',
                        taken, (SELECT relowner::regrole FROM pg_class WHERE oid = '${PROCESS_TABLE}'::regclass));
       END IF;
-      PERFORM setval(taken, ${stampOf(`${key}::bigint`)} * ${HALF} + ${NOW_MS});
+      PERFORM setval(taken, ${stampOf(`${key}::bigint`)} * ${HALF} + ${NOW});
     END $$`;
 }

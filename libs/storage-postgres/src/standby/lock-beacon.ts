@@ -6,17 +6,16 @@ import type { StoreConnection } from '../connection/store-connection.js';
  */
 export class LockBeacon {
   private key: number | null = null;
-  private count = 0;
 
   constructor(readonly connection: StoreConnection) {}
 
   /** The statement that advances the heartbeat. A reader takes the highest count, and the first one stays meanwhile. */
-  next(key: number): string {
+  next(key: number, nextCount: number): string {
     const lock = (count: number): string => `SELECT pg_try_advisory_xact_lock_shared(${key}, ${count})`;
     const isNew = this.key === null;
     const hasChanged = key !== this.key;
     this.key = key;
-    if (!hasChanged) return `ROLLBACK TO beat; ${lock((this.count += 1))}`;
+    if (!hasChanged) return `ROLLBACK TO beat; ${lock(nextCount)}`;
     return `${isNew ? 'BEGIN; SAVEPOINT key' : 'ROLLBACK TO key'}; ${lock(0)}; SAVEPOINT beat`;
   }
 

@@ -2,7 +2,9 @@ import { LogStoreError } from '@latchkey/replica';
 import { storeFailure } from '../connection/postgres-failure.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 
-const INTERVAL_MS = 5_000;
+/** The pause between attempts while they fail, or while the active process asks for them. */
+const RECENT_MS = 5_000;
+const IDLE_INTERVAL_MS = 5 * 60_000;
 /** A takeover opens several connections, so one that takes this long is as bad as a refusal. */
 const SLOW_MS = 2_500;
 
@@ -10,18 +12,29 @@ const SLOW_MS = 2_500;
 export class LoginProbe {
   /** Why the last attempt failed, in words that are safe to expose; null if it succeeded. */
   problem: string | null = null;
-  private dueAtMs = performance.now() + INTERVAL_MS;
+  private endedAtMs = performance.now();
+  private isRunning = false;
 
   constructor(private readonly connection: Pick<StoreConnection, 'logInAgain'>) {}
 
+  /** Whether `problem` is up to date. */
+  get isRecent(): boolean {
+    return this.problem !== null || performance.now() - this.endedAtMs < RECENT_MS;
+  }
+
+  isDue(isWanted: boolean): boolean {
+    const intervalMs = isWanted || this.problem !== null ? RECENT_MS : IDLE_INTERVAL_MS;
+    return !this.isRunning && performance.now() - this.endedAtMs >= intervalMs;
+  }
+
   /** Never rejects. */
-  async runIfDue(): Promise<void> {
-    if (performance.now() < this.dueAtMs) return;
-    this.dueAtMs = Infinity;
+  async run(): Promise<void> {
+    this.isRunning = true;
     const timer = setTimeout(() => (this.problem = 'the database does not answer'), SLOW_MS).unref();
     this.problem = await this.connection.logInAgain().then(() => null, describe);
     clearTimeout(timer);
-    this.dueAtMs = performance.now() + INTERVAL_MS;
+    this.endedAtMs = performance.now();
+    this.isRunning = false;
   }
 }
 

@@ -107,7 +107,8 @@ describe('the roster behind pgbouncer', { tags: ['postgres', 'pgbouncer'] }, () 
     await a.beat();
     expect(await locked()).toBeNull();
     await queryOnce(url, `UPDATE latchkey.process SET entry = entry - 'isPooled' WHERE id = $1`, [old.id]);
-    for (const count of ['0', '1', '2']) expect(await a.beat().then(() => locked())).toBe(count);
+    // The lowest bit is a signal.
+    for (const count of [0, 2, 3]) expect(Number((await a.beat().then(() => locked())) ?? -1) >> 1).toBe(count);
     const open = `SELECT backend_xid, backend_xmin FROM pg_stat_activity
                   WHERE datname = current_database() AND state = 'idle in transaction'`;
     expect(await queryOnce(url, open)).toEqual([{ backend_xid: null, backend_xmin: null }]);

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { ProcessEntry } from '@latchkey/replica';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createManagedDatabase } from '../../../../test/support/managed-postgres.js';
 import { queryOnce } from '../../../../test/support/postgres.js';
+import { TrafficMeter } from '../../../../test/support/traffic-meter.js';
 import { nodeId } from '@latchkey/raft';
 import { createPostgresLogStore } from '../postgres-log-store.js';
 import { PostgresRoster } from './postgres-roster.js';
@@ -41,6 +42,48 @@ describe('the roster on Postgres', { tags: ['postgres'] }, () => {
     expect(await versions()).toEqual(written);
     await a.roster.beat({ ...a.entry, id: randomUUID() });
     expect(await heartbeatOfA()).toBeNull();
+  });
+
+  it('reads only the heartbeats while nothing changes, and each change at once', async () => {
+    const { url, a } = await twoProcesses();
+    await using meter = await TrafficMeter.before(url);
+    const c = join(meter.databaseUrl, 'c');
+    await c.beat();
+    expect((await meter.during(c.beat)).readBytes).toBeLessThan(100);
+    for (const name of ['z\n"ü', 'a']) {
+      await a.roster.beat({ ...a.entry, name });
+      expect((await c.beat()).processes.map((each) => each.name)).toEqual([name, 'b', 'c'].toSorted());
+    }
+  });
+
+  it.for([
+    { owner: 'asks', fields: { hasReachedOwner: true }, asks: true, logins: 1 },
+    { owner: 'does not ask', fields: { hasReachedOwner: true }, asks: false, logins: 0 },
+    { owner: 'is of 0.6', fields: {}, asks: false, logins: 1 },
+  ])('has a standby try $logins logins if the owner $owner', async ({ fields, asks, logins }) => {
+    const { url } = await createManagedDatabase();
+    await using meter = await TrafficMeter.before(url);
+    const [a, b] = [join(url, 'a'), join(meter.databaseUrl, 'b')];
+    const isStale = async () => {
+      await b.roster.beat({ ...b.entry, hasReachedOwner: true });
+      return (await a.roster.beat({ ...a.entry, ...fields, state: 'active' }, asks)).processes[1]?.isLoginStale;
+    };
+    expect(await isStale()).toBe(false);
+    await a.roster.claim(a.id, null);
+    const now = performance.now.bind(performance);
+    const later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 10_000);
+    onTestFinished(() => later.mockRestore());
+    const traffic = await meter.during(async () => {
+      expect(await isStale()).toBe(true);
+      await expect.poll(isStale).toBe(logins === 0);
+    });
+    expect(traffic.logins).toBe(logins);
+  });
+
+  it("keeps autovacuum from analyzing the store's row", async () => {
+    const { url } = await twoProcesses();
+    const [store] = await queryOnce(url, `SELECT reloptions FROM pg_class WHERE oid = 'latchkey.store'::regclass`);
+    expect(store?.['reloptions']).toContain('autovacuum_analyze_threshold=2147483647');
   });
 
   it('gives the store only to a claim that names its owner, and lets only that id load it', async () => {

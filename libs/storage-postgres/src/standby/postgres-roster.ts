@@ -14,7 +14,7 @@ import { createOriginTable } from '../copies/origin.js';
 import { refusePartialStore } from '../copies/restore-progress.js';
 import { claimStore, migrate, type StoreOwnership } from '../identity/store-claim.js';
 import { RosterSession } from './roster-session.js';
-import { checkStore, createRosterTable } from './roster-table.js';
+import { checkStore, createRosterTable, stopAnalyzingStore } from './roster-table.js';
 
 export type PostgresRosterOptions = StoreOwnership & { readonly url: string; readonly copies?: CopyWatch };
 
@@ -50,13 +50,13 @@ export class PostgresRoster implements Roster {
     }
   }
 
-  async beat(own: ProcessEntry): Promise<RosterView> {
+  async beat(own: ProcessEntry, wantsLogins = false): Promise<RosterView> {
     try {
       const session = (this.session ??= await this.connect());
       const { obsolete } = this;
       this.obsolete = [];
       if (obsolete.length > 0) await session.forget(obsolete);
-      const view = await session.beat({ ...own, report: this.options.copies?.report });
+      const view = await session.beat({ ...own, report: this.options.copies?.report }, wantsLogins);
       if (view === null || (view.owner === null && this.hasSeenStore)) throw storeIsGone();
       this.hasSeenStore ||= view.owner !== null;
       this.options.copies?.saw(view.sighting, view);
@@ -127,6 +127,7 @@ export class PostgresRoster implements Roster {
     if (!this.hasSeenStore) await migrate(connection);
     if (!(await checkStore(connection, this.options)) && this.hasSeenStore) throw storeIsGone();
     await createRosterTable(connection);
+    await stopAnalyzingStore(connection);
     await createOriginTable(connection.client);
     await this.options.copies?.testify(connection.client);
   }

@@ -2,23 +2,17 @@
 // dead tuples behind a long transaction, ends with its session, and is in no dump, replica or clone.
 import { randomInt } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { LogStoreError, type ListedProcess, type ProcessEntry, type RosterView } from '@latchkey/replica';
+import { LogStoreError, type ListedProcess, type ProcessEntry } from '@latchkey/replica';
 import { escapeLiteral, type QueryConfig, type QueryResultRow } from 'pg';
 import { withTimeout } from '../connection/pg-internals.js';
 import { configure, isShared } from '../connection/session-setup.js';
 import { hasStartTime } from '../connection/start-time.js';
 import { ANSWER_TIMEOUT_MS, type StoreConnection } from '../connection/store-connection.js';
-import { SIGHTING, type Sighting } from '../copies/sighting.js';
-import { IDENTITY_TABLE, PROCESS_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
-import { ADVANCE_COUNTER, COUNTED_HEARTBEATS, RELEASE_COUNTER, takeCounter } from './heartbeat-counters.js';
+import { IDENTITY_TABLE, PROCESS_TABLE, STORE_TABLE } from '../schema-names.js';
+import { BeatReader, beatWith, type Beat, type BeatRow } from './beat-reader.js';
+import { ADVANCE_COUNTER, RELEASE_COUNTER, takeCounter } from './heartbeat-counters.js';
 import { LockBeacon } from './lock-beacon.js';
 import { LoginProbe } from './login-probe.js';
-
-type Beat = RosterView & {
-  readonly sighting: Sighting;
-  /** Whether a process is listed that cannot read the heartbeat of a pooled one. */
-  readonly needsBeacon: boolean;
-};
 
 const CHANNEL = 'latchkey_process';
 const KEY_RANGE = 2 ** 31;
@@ -35,26 +29,7 @@ const publish = (id: string, key: string, entry: string): string => `
   SELECT pg_notify('${CHANNEL}', ${id}::text)`;
 const PUBLISH = publish('$1', '$2', '$3');
 
-/** The owner is read from the identity's row, because the store's may lie behind millions of dead tuples. */
-const beatWith = (advance: string): string => `
-  WITH heartbeats AS MATERIALIZED (
-    SELECT classid::bigint AS heartbeat_key, classid || ' ' || max(objid::bigint) AS heartbeat FROM pg_locks
-    WHERE locktype = 'advisory' AND objsubid = 2 AND mode = 'ShareLock'
-      AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-    GROUP BY classid),
-  counters AS MATERIALIZED (${COUNTED_HEARTBEATS})
-  SELECT ${advance} AS advanced,
-         owner,
-         ${SIGHTING} AS sighting,
-         CASE WHEN owner NOT IN (SELECT id FROM ${PROCESS_TABLE}) THEN (SELECT xmin::text FROM ${STORE_ROW}) END
-           AS "unlistedHeartbeat",
-         EXISTS (SELECT FROM ${PROCESS_TABLE} WHERE NOT entry ? 'isPooled') AS "needsBeacon",
-         (SELECT coalesce(jsonb_agg(entry || jsonb_build_object('heartbeat', coalesce(counted, heartbeat))
-                                    ORDER BY entry ->> 'name'), '[]')
-          FROM ${PROCESS_TABLE} LEFT JOIN heartbeats USING (heartbeat_key) LEFT JOIN counters USING (heartbeat_key))
-           AS processes
-  FROM ${IDENTITY_TABLE}`;
-const BEAT = beatWith('CASE WHEN pg_try_advisory_lock_shared($1, $3) THEN pg_advisory_unlock_shared($1, $2) END');
+const BEAT = beatWith('CASE WHEN pg_try_advisory_lock_shared($2, $4) THEN pg_advisory_unlock_shared($2, $3) END');
 const POOLED_BEAT = beatWith(ADVANCE_COUNTER);
 const BEACON_BEAT = beatWith('NULL');
 const NOT_PERMITTED = '42501';
@@ -67,6 +42,10 @@ export class RosterSession {
   private id: string | null = null;
   private key = 0;
   private count = 0;
+  /** See `hasSignal`. */
+  private signal = false;
+  private onChange: () => void = () => undefined;
+  private readonly reader = new BeatReader();
   private published = '';
   private timeoutMs = ANSWER_TIMEOUT_MS;
   /** A load can block the thread, after which a timeout fires before the waiting response is read. */
@@ -91,6 +70,7 @@ export class RosterSession {
   /** A pooled process gets no hints, and learns of a change with its next beat. */
   async listen(onChange: () => void): Promise<void> {
     const { client } = this.connection;
+    this.onChange = onChange;
     // A slow disk must not stop heartbeats, and neither must a database that was made read-only because its disk is
     // full. The commit of a claim flushes the entry that precedes it.
     if (this.isPooled) return configure(client, { synchronous_commit: 'off', default_transaction_read_only: 'off' });
@@ -101,10 +81,11 @@ export class RosterSession {
   }
 
   /** Returns null if the tables have lost a row, as they do while a dump is restored. */
-  async beat(own: ProcessEntry): Promise<Beat | null> {
+  async beat(own: ProcessEntry, wantsLogins: boolean): Promise<Beat | null> {
     this.isLoading = own.state === 'loading';
     const isStandby = own.state === 'standby';
-    if (isStandby) void this.probe.runIfDue();
+    const hadSignal = this.signal;
+    this.signal = isStandby ? this.probe.isRecent : wantsLogins;
     const described = { ...own, connectProblem: isStandby ? this.probe.problem : null };
     if (own.id !== this.id && this.hasCounter) await this.takeCounter(own.id, this.entryOf(described));
     if (own.id !== this.id) await this.takeKey(own.id);
@@ -113,6 +94,9 @@ export class RosterSession {
     if (entry !== this.published) await this.query({ text: PUBLISH, values: [own.id, this.key, entry] });
     this.published = entry;
     const view = await (this.hasCounter ? this.advanceCounter() : this.advanceLock());
+    if (this.signal && !hadSignal && !isStandby && !this.isPooled)
+      await this.query({ text: 'SELECT pg_notify($1, $2)', values: [CHANNEL, own.id] });
+    if (isStandby && this.probe.isDue(view?.isLoginWanted === true)) void this.probe.run().then(this.onChange);
     return view?.processes.some(({ id, heartbeat }) => id === own.id && heartbeat !== null) === true ? view : null;
   }
 
@@ -152,9 +136,17 @@ export class RosterSession {
   }
 
   private async advanceLock(): Promise<Beat | undefined> {
-    if (this.isPooled) return (await this.query<Beat>({ text: BEACON_BEAT }))[0];
-    const values = [this.key, this.count, (this.count = (this.count + 1) % KEY_RANGE)];
-    return (await this.query<Beat>({ name: 'latchkey-beat-1', text: BEAT, values }))[0];
+    if (this.isPooled) return this.read({ text: BEACON_BEAT });
+    return this.read({ name: 'latchkey-beat-2', text: BEAT }, this.key, this.count, this.nextCount());
+  }
+
+  private nextCount(): number {
+    return (this.count = (this.count - (this.count % 2) + 2 + Number(this.signal)) % KEY_RANGE);
+  }
+
+  private async read(statement: QueryConfig, ...values: readonly number[]): Promise<Beat | undefined> {
+    const [row] = await this.query<BeatRow>({ ...statement, values: [this.reader.digests, ...values] });
+    return row && this.reader.read(row);
   }
 
   /** The key follows from the id, so that the heartbeat has no gap while the process reconnects. */
@@ -173,12 +165,9 @@ export class RosterSession {
   }
 
   private async advanceCounter(): Promise<Beat | undefined> {
-    const [view] = await this.query<Beat & { readonly advanced: string | null }>({
-      text: POOLED_BEAT,
-      values: [this.key],
-    });
+    const view = await this.read({ text: POOLED_BEAT }, this.key, Number(this.signal));
     if (view === undefined) return view;
-    const isListed = view.advanced !== null && view.processes.some(({ id }) => id === this.id);
+    const isListed = view.hasAdvanced && view.processes.some(({ id }) => id === this.id);
     if (!isListed && view.processes.length > 0) {
       const summary = 'the heartbeat of this process has lapsed';
       throw new LogStoreError('unavailable', `${summary}, so it joins the others again`, { summary });
@@ -191,7 +180,8 @@ export class RosterSession {
     if (isNeeded) this.beacon ??= new LockBeacon(await this.connectAgain());
     const { beacon } = this;
     if (beacon === null) return;
-    if (isNeeded && !this.isEnded) return void (await this.query({ text: beacon.next(this.key) }, beacon.connection));
+    if (isNeeded && !this.isEnded)
+      return void (await this.query({ text: beacon.next(this.key, this.nextCount()) }, beacon.connection));
     this.beacon = null;
     void beacon.close();
   }

@@ -2,7 +2,7 @@ import { LogStoreError } from '@latchkey/replica';
 import { MIGRATION_LOCK } from '../connection/session-names.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 import { checkOwnership, type StoreOwnership } from '../identity/store-claim.js';
-import { PEER_TABLE, PROCESS_TABLE, STORE_ROW } from '../schema-names.js';
+import { PEER_TABLE, PROCESS_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 
 /** Not a migration, so that the store of a node without standbys stays as it is. */
 export async function createRosterTable({ client }: StoreConnection): Promise<void> {
@@ -10,6 +10,22 @@ export async function createRosterTable({ client }: StoreConnection): Promise<vo
   await client.query(`
     SELECT pg_advisory_xact_lock(${MIGRATION_LOCK});
     CREATE TABLE IF NOT EXISTS ${PROCESS_TABLE} (id uuid PRIMARY KEY, heartbeat_key integer NOT NULL, entry jsonb NOT NULL)`);
+}
+
+const NEVER_ANALYZED = `autovacuum_analyze_threshold=${2 ** 31 - 1}`;
+
+/**
+ * The store's row changes every second, so autovacuum would rewrite its statistics every minute. No plan needs them, and
+ * they would be most of an idle pair's WAL. If the table is busy or the role may not alter it, the next session tries again.
+ */
+export async function stopAnalyzingStore({ client }: StoreConnection): Promise<void> {
+  await client.query(`
+    DO $$ BEGIN
+      IF (SELECT '${NEVER_ANALYZED}' = ANY (reloptions) FROM pg_class WHERE oid = '${STORE_TABLE}'::regclass) THEN RETURN; END IF;
+      LOCK TABLE ${STORE_TABLE} IN SHARE UPDATE EXCLUSIVE MODE NOWAIT;
+      ALTER TABLE ${STORE_TABLE} SET (${NEVER_ANALYZED});
+    EXCEPTION WHEN OTHERS THEN RAISE LOG 'latchkey cannot turn off the analysis of ${STORE_TABLE}: %', SQLERRM;
+    END $$`);
 }
 
 /**

@@ -53,12 +53,13 @@ async function statusOf(endpoint: string, options: GlobalOptions): Promise<Endpo
     readinessOf(endpoint, options),
     surveyMembers(endpoint, options, WRITE_TEST_PATIENCE_MS).catch(() => []),
   ]);
-  // These warnings include the result of the test write.
-  const warnings = members.find(({ id }) => id === report.status?.nodeId)?.report?.status.warnings;
+  // These include the results of the test write and of the standbys' logins.
+  const { warnings, standby } = members.find(({ id }) => id === report.status?.nodeId)?.report?.status ?? {};
   return {
     endpoint,
     ...report,
-    ...(report.status !== null && warnings !== undefined && { status: { ...report.status, warnings } }),
+    ...(report.status !== null &&
+      warnings !== undefined && { status: { ...report.status, warnings, ...(standby && { standby }) } }),
     running: report.status !== null || readiness !== null,
     waiting: report.status === null ? readiness !== null : isWaiting(report.status),
     notReady: null,
