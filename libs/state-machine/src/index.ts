@@ -141,3 +141,5 @@ export {
   recordInComments,
   SYNC_MARK,
 } from './sync/comment-claims.js';
+export { LeasePreview, PREVIEW_SECTIONS } from './preview/lease-preview.js';
+export { QUEUE_PREFIXES } from './preview/queue-activity.js';

@@ -1,0 +1,128 @@
+import { atOnce } from '@latchkey/scheduler/steps';
+import * as fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { ADMIN_ROLE } from '../auth/command-types.js';
+import type { Command } from '../commands.js';
+import type { LeaseId } from '../ids.js';
+import { SECTIONS } from '../rows/state-rows.js';
+import { attachmentOf } from '../rows/version-rows.js';
+import { applyStep, workloads } from '../test-support/arbitrary-workload.js';
+import { del, delPrefix, enter, evict, grant, lease, leave, put, revoke, txn } from '../test-support/commands.js';
+import { expire } from '../test-support/lock-commands.js';
+import { rowsOf } from '../test-support/row-store.js';
+import { TestMachine } from '../test-support/test-machine.js';
+import { LeasePreview, PREVIEW_SECTIONS } from './lease-preview.js';
+
+/** A preview from a checkpoint taken now, which follows each later entry of the machine. */
+function previewOf({ state }: TestMachine): LeasePreview {
+  const rows = rowsOf(state);
+  const preview = new LeasePreview();
+  atOnce(preview.restore(rows.filter(({ key }) => PREVIEW_SECTIONS.includes(key[0] ?? 0))));
+  const versions = rows.filter(({ key }) => key[0] === SECTIONS.versions);
+  atOnce(preview.addQueueKeys([...new Map(versions.map((row) => [attachmentOf(row).key, row])).values()]));
+  const apply = state.apply.bind(state);
+  state.apply = (entry) => {
+    preview.follow(entry);
+    return apply(entry);
+  };
+  return preview;
+}
+
+function after(saved: readonly Command[], tail: readonly Command[]): LeasePreview {
+  const machine = new TestMachine();
+  machine.run(...saved);
+  const preview = previewOf(machine);
+  machine.run(...tail);
+  return preview;
+}
+
+const tokensOf = ({ state }: TestMachine, leaseId: LeaseId): number[] =>
+  [...(state.leaseKeys(leaseId) ?? [])].flatMap((key) => state.queueKeyDetails(key)?.fencingToken ?? []);
+
+const shorten: Command = { type: 'leaseCheckpoint', leaseId: lease(1), remainingTtlMs: 4_000, lessorTerm: 1 };
+
+describe('a preview of the leases', () => {
+  it('vouches only for what the whole state has, wherever the checkpoint is', () => {
+    const vouched = { leases: 0, tokens: 0 };
+    const law = fc.property(workloads(40), fc.nat(), (all, cut) => {
+      const steps = all.filter(({ type }) => type !== 'bulk');
+      const machine = new TestMachine();
+      const granted = new Set<LeaseId>();
+      const run = (step: (typeof steps)[number]): void =>
+        applyStep(machine, step)?.leaseChanges.forEach(({ leaseId }) => granted.add(leaseId));
+      steps.splice(0, cut % steps.length).forEach(run);
+      const preview = previewOf(machine);
+      const revisions = Array.from({ length: machine.state.revision }, (_, at) => at + 1);
+      for (const step of steps) {
+        run(step);
+        for (const id of [...granted].filter((each) => preview.ttlMsOf(each) !== null)) {
+          expect(machine.state.lease(id)).toMatchObject({ ttlMs: preview.ttlMsOf(id), remainingTtlMs: null });
+          const kept = revisions.filter((token) => preview.keeps(id, [token]));
+          expect(tokensOf(machine, id)).toEqual(expect.arrayContaining(kept));
+          vouched.leases += 1;
+          vouched.tokens += kept.length;
+        }
+      }
+    });
+    fc.assert(law, { seed: 1, numRuns: 300 });
+    expect(Math.min(vouched.leases, vouched.tokens)).toBeGreaterThan(100);
+  });
+
+  it.for<[string, Command[], Command[], number | null]>([
+    ['in the checkpoint', [grant(1)], [put('a', 'b'), revoke(2)], 10_000],
+    ['granted twice in the tail', [], [grant(1), grant(1)], 10_000],
+    ['granted with two TTLs', [], [grant(1), grant(1, 2_000)], null],
+    ['revoked', [grant(1)], [revoke(1)], null],
+    ['expired', [grant(1)], [expire(lease(1))], null],
+    ['ended before a delayed copy of its grant', [grant(1), revoke(1)], [grant(1)], null],
+    ['shortened', [grant(1)], [shorten], null],
+    ['shortened and renewed', [grant(1), shorten], [{ type: 'leaseRenew', leaseId: lease(1) }], 10_000],
+  ])('judges a lease that is %s', ([, saved, tail, ttlMs]) => {
+    expect(after(saved, tail).ttlMsOf(lease(1))).toBe(ttlMs);
+  });
+
+  it.for<[Command, boolean]>([
+    [evict('b'), true],
+    [leave('a', 2), true],
+    [leave('a', 1, true), true],
+    [leave('a', 1), false],
+    [evict('a'), false],
+    [delPrefix('l'), false],
+    [put(`locks/a/${lease(1)}`, ''), false],
+    [txn([], [del(`locks/a/${lease(1)}`)]), false],
+  ])('judges a lock of the checkpoint or the tail after %j', ([command, isKept]) => {
+    const taken = [grant(1), enter('a', 1)];
+    expect(after(taken, [command]).keeps(lease(1), [2])).toBe(isKept);
+    expect(after([], [...taken, command]).keeps(lease(1), [2])).toBe(isKept);
+  });
+
+  it('follows credentials and the owners of leases', () => {
+    const machine = new TestMachine();
+    const issue = (credential: string, reason: 'enable' | 'create'): Command => ({
+      type: 'authIssue',
+      reason,
+      credential,
+      identity: credential,
+      roles: [ADMIN_ROLE],
+      ttlMs: 0,
+      force: false,
+      node: '',
+    });
+    machine.run(issue('old', 'enable'));
+    const preview = previewOf(machine);
+    machine.apply({ type: 'none', credential: 'old' }, [issue('new', 'create')]);
+    machine.apply({ type: 'none', credential: 'new' }, [
+      grant(1),
+      { type: 'authRevoke', credential: 'old', force: false },
+    ]);
+    machine.apply({ type: 'none', credential: 'old' }, [grant(2)]);
+    const { auth } = preview.reader;
+    expect([auth.leaseOwner(lease(1)), auth.actor('old', 0), preview.ttlMsOf(lease(2))]).toEqual(['new', null, null]);
+  });
+
+  it('vouches for nothing after an entry that it cannot read', () => {
+    const preview = after([grant(1)], []);
+    preview.follow({ term: 1, proposedAtMs: 0, command: Uint8Array.of(255) });
+    expect(preview.ttlMsOf(lease(1))).toBeNull();
+  });
+});

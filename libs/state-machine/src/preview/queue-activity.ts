@@ -1,0 +1,61 @@
+import type { LeaseId } from '../ids.js';
+import { DEFAULT_CALLER } from '../locks/command-types.js';
+import { entryIdOfKey, parseLockKey, queueKey, type QueueEntryId } from '../locks/queue-key.js';
+import { contains, intersection, prefixRange, type KeyRange } from '../mvcc/key-range.js';
+
+export const QUEUE_PREFIXES: readonly string[] = ['locks/', 'elections/'];
+const QUEUE_RANGES = QUEUE_PREFIXES.map(prefixRange);
+/** Each is compared with each entry of a lease. Beyond this, all entries count as removed. */
+const MAX_CLEARED_RANGES = 1_000;
+
+/** A release without a caller also ends the default caller's entry, so the two count as one. */
+const nameOf = ({ space, name, caller = DEFAULT_CALLER }: QueueEntryId): string => `${space}/${name}/${caller}`;
+
+type Activity = { readonly left: Set<string>; readonly open: Map<string, QueueEntryId> };
+
+/** What the commands of the log's tail may have done to the queues. Their outcomes are unknown. */
+export class QueueActivity {
+  readonly #byLease = new Map<LeaseId, Activity>();
+  #cleared: KeyRange[] = [];
+
+  entered(id: QueueEntryId): void {
+    const { space, name, leaseId, caller } = id;
+    // A copy, because a command also refers to the bytes of its entry.
+    this.#of(leaseId).open.set(nameOf(id), { space, name, leaseId, caller });
+  }
+
+  left(id: QueueEntryId): void {
+    const { left, open } = this.#of(id.leaseId);
+    const name = nameOf(id);
+    left.add(name);
+    open.delete(name);
+  }
+
+  /** Entries in this range may have been removed by force. */
+  cleared(range: KeyRange): void {
+    if (!QUEUE_RANGES.some((queues) => intersection(queues, range) !== null)) return;
+    if (this.#cleared.push(range) > MAX_CLEARED_RANGES) this.#cleared = [...QUEUE_RANGES];
+  }
+
+  /** Whether this key of the checkpoint is certainly still a queue entry of the lease. */
+  keeps(leaseId: LeaseId, key: string): boolean {
+    const id = entryIdOfKey(key, leaseId) ?? parseLockKey(key);
+    return id?.leaseId === leaseId && !this.#isCleared(key) && !this.#of(leaseId).left.has(nameOf(id));
+  }
+
+  /** How many entries the lease has requested and not released; 0 if one of them may have been taken from it. */
+  openCount(leaseId: LeaseId): number {
+    const open = [...this.#of(leaseId).open.values()];
+    return open.some((id) => this.#isCleared(queueKey(id))) ? 0 : open.length;
+  }
+
+  #isCleared(key: string): boolean {
+    return this.#cleared.some((range) => contains(range, key));
+  }
+
+  #of(leaseId: LeaseId): Activity {
+    let activity = this.#byLease.get(leaseId);
+    if (activity === undefined) this.#byLease.set(leaseId, (activity = { left: new Set(), open: new Map() }));
+    return activity;
+  }
+}
