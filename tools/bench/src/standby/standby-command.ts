@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { Command } from 'commander';
-import pg from 'pg';
 import { Pooler } from '../../../../test/support/poolers.js';
 import { ProcessCluster } from '../cluster/process-cluster.js';
 import { longestGapMs } from '../comparison/workloads/longest-gap.js';
@@ -15,7 +14,9 @@ import { readMemoryBytes } from '../peers/tree-usage.js';
 import { readProcessUsage } from '../process-usage.js';
 import { summarize } from '../statistics.js';
 import { lockPair, loop } from '../workloads.js';
+import { measureFullHistory } from './full-history.js';
 import { ProcessPair } from './process-pair.js';
+import { query } from './query.js';
 import { StatementCounter } from './statement-counter.js';
 
 const MIB = 1024 * 1024;
@@ -45,23 +46,29 @@ const PATIENT = { requestTimeoutMs: 120_000 };
 
 export function standbyCommand(): Command {
   return new Command('standby')
-    .description('two processes on one Postgres: latency, takeovers and idle cost; about four minutes')
+    .description('two processes on one Postgres: latency, takeovers and idle cost; about six minutes')
     .option('--json <file>', 'where the result goes')
     .option('--no-sizes', 'leave out the takeovers with more than 10,000 keys')
     .option('--only-pooler', 'measure only a pair behind pgbouncer in transaction mode')
-    .action(async (options: { json?: string; sizes: boolean; onlyPooler?: true }) => {
-      const isPassed = await runMeasurement({
-        ...options,
-        command: 'standby',
-        options,
-        measure: async (sheet) => {
-          if (options.onlyPooler === undefined) await measure(sheet, options.sizes);
-          if (options.onlyPooler || spawnSync('pgbouncer', ['--version']).status === 0) await measurePooler(sheet);
-          else note(sheet, 'a pair behind a pooler', 'left out, because pgbouncer is not on the PATH');
-        },
-      });
-      process.exitCode = isPassed ? 0 : 1;
-    });
+    .option('--only-history', 'measure only the takeovers with a full history')
+    .option('--against <folder>', 'a built checkout of another version to compare with')
+    .action(
+      async (options: { json?: string; sizes: boolean; onlyPooler?: true; onlyHistory?: true; against?: string }) => {
+        const isPassed = await runMeasurement({
+          ...options,
+          command: 'standby',
+          options,
+          measure: async (sheet) => {
+            if (options.onlyPooler === undefined) await measureFullHistory(sheet, options.against);
+            if (options.onlyHistory) return;
+            if (options.onlyPooler === undefined) await measure(sheet, options.sizes);
+            if (options.onlyPooler || spawnSync('pgbouncer', ['--version']).status === 0) await measurePooler(sheet);
+            else note(sheet, 'a pair behind a pooler', 'left out, because pgbouncer is not on the PATH');
+          },
+        });
+        process.exitCode = isPassed ? 0 : 1;
+      },
+    );
 }
 
 async function measure(sheet: ResultSheet, hasSizes: boolean): Promise<void> {
@@ -265,16 +272,6 @@ async function measureMemory(sheet: ResultSheet, pair: ProcessPair): Promise<voi
 async function fill(url: string, count: number): Promise<void> {
   await using client = await connect({ endpoints: [url], ...PATIENT });
   await new FilledKeys(count, VALUE_BYTES).fill(client);
-}
-
-async function query(url: string, statement: string): Promise<pg.QueryResult> {
-  const client = new pg.Client(url);
-  await client.connect();
-  try {
-    return await client.query(statement);
-  } finally {
-    await client.end();
-  }
 }
 
 function note(sheet: ResultSheet, name: string, value: string): void {
