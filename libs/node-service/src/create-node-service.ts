@@ -13,6 +13,8 @@ import { Proposer } from './cluster/proposer.js';
 import { SchemaChecker } from './config/schema-checker.js';
 import { SessionOrder } from './config/session-order.js';
 import { ValidatingProposer } from './config/validating-proposer.js';
+import { EarlyRenewals } from './early-renewals/early-renewals.js';
+import { HeldFrames } from './early-renewals/held-frames.js';
 import { ClusterHealth } from './health/cluster-health.js';
 import { ProcessHealth } from './health/process-health.js';
 import { ProcessStop } from './stopping/process-stop.js';
@@ -81,6 +83,7 @@ export type NodeService = {
   readonly administration: Administration;
   readonly browse: Browse;
   readonly slots: ConnectionSlots;
+  readonly early: EarlyRenewals;
   /** Opens the stores and listens to peers. @throws LogStoreError, and the transport's errors */
   start(): Promise<void>;
   /** Transfers leadership, then closes the transport and the stores. */
@@ -104,15 +107,13 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger: loggers.part('node') });
   const replica = (): ClusterNode['serving'] => node.serving;
   const proposer = new Proposer(replica, node.clusterVersion);
-  const { access, start, stop } = attachAccess({ options, clock, node, proposer, logger: loggers.part('node') });
+  const early = new EarlyRenewals(clock, loggers.part('standby'));
+  events.onLeadershipReady(() => early.stopRenewing());
+  const { access, start, stop } = attachAccess({ options, clock, node, early, proposer, logger: loggers.part('node') });
   const core: Core = { options, access, clock, node, events, proposer };
   const { reader } = node.state;
   const { status, ...reports } = attachReports(core, loggers);
-  const past = new PastValues({
-    reader,
-    readRows: (keys) => node.readRows(keys),
-    onCorrupt: (error) => node.foundCorrupt(error),
-  });
+  const past = pastValuesOf(node);
 
   // Apply listeners run in this order. A waiter that is woken reads the lease's remaining time and the queue's times.
   const leases = attachLeaseClient(core);
@@ -126,6 +127,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const quotas = new IdentityQuotas(access, reader, identityLimits);
   const watches = new WatchOpener(watchHub, replica, reader, { access, quotas });
   const executor = new RequestExecutor({
+    early,
     quotas,
     access,
     reader,
@@ -141,8 +143,12 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     status: () => status.status(),
     askLeader: (handler, question) => node.askLeader(handler, question),
   });
+  const scheduler = schedulerOf(clock);
+  const held = new HeldFrames(early, scheduler);
+  const connectionParts = { access, executor, watches, evictions, rollouts, limits: options, scheduler, held };
   return {
     node,
+    early,
     events,
     status,
     ...reports,
@@ -157,15 +163,16 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     auth: new AuthAdministration(access, reader, random),
     start,
     stop,
-    connect: (link, principal, slot) =>
-      new ClientConnection(
-        { access, executor, watches, evictions, rollouts, limits: options, scheduler: schedulerOf(clock) },
-        link,
-        principal,
-        slot,
-      ),
+    connect: (link, principal, slot) => new ClientConnection(connectionParts, link, principal, slot),
   };
 }
+
+const pastValuesOf = (node: ClusterNode): PastValues =>
+  new PastValues({
+    reader: node.state.reader,
+    readRows: (keys) => node.readRows(keys),
+    onCorrupt: (error) => node.foundCorrupt(error),
+  });
 
 function attachReports(
   { node, events, clock, options }: Core,

@@ -38,6 +38,7 @@ export type {
   StepwiseApply,
 } from './ports/state-machine.js';
 export type { StoppedStore } from './ports/stopped-store.js';
+export type { StorePreview } from './ports/store-preview.js';
 export type { ConfirmedPosition, StoreWitness } from './ports/store-witness.js';
 export type { StoreVerifier, VerifiedPage } from './ports/store-verifier.js';
 export type { RejoinReason } from './ports/identity-store.js';

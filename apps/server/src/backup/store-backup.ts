@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { BackupEncoder, MAX_FRAME_ROW_BYTES, type BackupHeader, type StoreFindings } from '@latchkey/backup';
 import type { LogEntry, Membership } from '@latchkey/raft';
 import {
@@ -9,6 +8,7 @@ import {
   type StateRowChange,
   type StoppedStore,
 } from '@latchkey/replica';
+import { eventLoopScheduler, oneStep, type Steps } from '@latchkey/scheduler';
 import { StateMachine } from '@latchkey/state-machine';
 
 export type StoreBackup = { readonly findings: StoreFindings; readonly chunks: AsyncIterable<Uint8Array> };
@@ -24,8 +24,8 @@ type ReplayedStore = {
   readonly pages: () => AsyncIterable<readonly StateRow[]>;
 };
 
-/** A process with standbys must keep its heartbeat going during a replay. */
-const ENTRIES_PER_TURN = 100;
+/** A process with standbys must keep its heartbeat and its renewals going during a replay. */
+const ROWS_PER_STEP = 512;
 
 /**
  * Makes a backup of a stopped node's checkpoint and its whole log. A store does not record the commit index, and an entry
@@ -60,10 +60,7 @@ export async function replayStore(store: StoreContents): Promise<ReplayedStore> 
   const tail = entries.filter(({ index }) => index > (checkpoint?.index ?? 0));
   const machine = await loadCheckpoint(store);
   const committedRevision = machine.revision;
-  for (const entry of tail) {
-    apply(machine, entry);
-    if (entry.index % ENTRIES_PER_TURN === 0) await setImmediate();
-  }
+  await eventLoopScheduler.share(replay(machine, tail), 'apply');
   const membership = tail.findLast((entry) => entry.type === 'membership')?.membership ?? checkpoint?.membership;
   const { voters = [], votersOutgoing = [], learners = [] } = membership ?? {};
   const changes = machine.takeChanges();
@@ -81,9 +78,22 @@ async function loadCheckpoint(store: StoreContents): Promise<StateMachine> {
   const { checkpoint } = store.durable;
   if (checkpoint === null) return machine;
   const restore = machine.beginRestore();
-  for await (const page of store.checkpointPages(MAX_FRAME_ROW_BYTES)) restore.add(page);
+  for await (const page of store.checkpointPages(MAX_FRAME_ROW_BYTES)) {
+    for (let start = 0; start < page.length; start += ROWS_PER_STEP)
+      await inTurn(() => restore.add(page.slice(start, start + ROWS_PER_STEP)));
+  }
+  while (await inTurn(() => restore.prepare()));
   restore.finish(checkpoint);
   return machine;
+}
+
+const inTurn = <Result>(work: () => Result): Promise<Result> => eventLoopScheduler.later(oneStep(work), 'apply');
+
+function* replay(machine: StateMachine, entries: readonly LogEntry[]): Steps {
+  for (const entry of entries) {
+    apply(machine, entry);
+    yield;
+  }
 }
 
 function apply(machine: StateMachine, entry: LogEntry): void {

@@ -6,11 +6,15 @@ import { createEmbeddedStores, createMemoryStores } from '../plugins/stock-adapt
 import { readDatabaseUrlFile } from '../settings/database-url-file.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { SettingsError } from '../settings/settings-error.js';
-import type { CopyWatch, PostgresRoster } from './postgres-log-store.js';
+import type { CopyWatch, PostgresPreview, PostgresRoster } from './postgres-log-store.js';
 
 export type { CopyWatch, FoundCopy } from './postgres-log-store.js';
 
-export type StandbyAdapters = { readonly CopyWatch: typeof CopyWatch; readonly PostgresRoster: typeof PostgresRoster };
+export type StandbyAdapters = {
+  readonly CopyWatch: typeof CopyWatch;
+  readonly PostgresPreview: typeof PostgresPreview;
+  readonly PostgresRoster: typeof PostgresRoster;
+};
 
 /**
  * A write that hangs for this many election timeouts is given up, and the node is silent until its database works. That
@@ -54,8 +58,8 @@ export async function followDatabaseUrl(
 
 /** Only Postgres can have standbys. */
 export async function loadStandbyAdapters(): Promise<StandbyAdapters> {
-  const { CopyWatch, PostgresRoster } = await import('./postgres-log-store.js');
-  return { CopyWatch, PostgresRoster };
+  const { CopyWatch, PostgresPreview, PostgresRoster } = await import('./postgres-log-store.js');
+  return { CopyWatch, PostgresPreview, PostgresRoster };
 }
 
 /** Opens the embedded store in `dataDir` or, if that is empty, the Postgres store at `databaseUrl`. */

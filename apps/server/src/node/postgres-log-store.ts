@@ -4,6 +4,7 @@ export {
   createPostgresStores,
   followLogins,
   openStoppedPostgresStore,
+  PostgresPreview,
   PostgresRoster,
   type FoundCopy,
 } from '@latchkey/storage-postgres';

@@ -1,9 +1,17 @@
 import type { Server } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
-import { factsOf, type CandidateNode, type ClusterNode, type Loggers, type NodeFacts } from '@latchkey/node-service';
+import {
+  factsOf,
+  type CandidateNode,
+  type ClusterNode,
+  type Loggers,
+  type NodeFacts,
+  type NodeService,
+} from '@latchkey/node-service';
 import { invariant } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
 import { buildNode, type BuiltNode } from '../node-process.js';
+import { NODE_SERVICE } from '../node/tokens.js';
 import type { NodeSettings } from '../settings/settings.js';
 import type { CopyGuard } from './copies/copy-guard.js';
 
@@ -14,6 +22,8 @@ export type CandidateParts = {
   readonly copies: CopyGuard;
   readonly onFailed: (error: unknown) => void;
   readonly onLoading?: (load: Promise<unknown>) => void;
+  /** Called when `renewingServer` has been set. */
+  readonly onRenewing: () => void;
   readonly onStarted: (node: ClusterNode) => void;
   readonly onStopped: () => void;
 };
@@ -24,6 +34,8 @@ const REPLAY_POLL_MS = 5;
 export class Candidate implements CandidateNode {
   /** Set once the node has started. */
   server: Server | null = null;
+  /** Set while the node renews leases and loads. */
+  renewingServer: Server | undefined;
   readonly built: Promise<BuiltNode>;
   private node: ClusterNode | null = null;
   private starting: Promise<void> | null = null;
@@ -90,9 +102,20 @@ export class Candidate implements CandidateNode {
 
   private async load(): Promise<void> {
     const node = await this.built;
-    await this.parts.copies.prepare(this.parts.id);
-    await node.start();
-    while (!this.isStopped && isReplaying(node.clusterNode)) await setTimeout(REPLAY_POLL_MS);
+    const { early } = node.app.get<NodeService>(NODE_SERVICE);
+    try {
+      await this.parts.copies.prepare(this.parts.id, async (store) => {
+        await early.begin(store);
+        if (early.loading === null) return;
+        this.renewingServer = node.app.getHttpServer();
+        this.parts.onRenewing();
+      });
+      await node.start();
+      while (!this.isStopped && isReplaying(node.clusterNode)) await setTimeout(REPLAY_POLL_MS);
+    } finally {
+      this.renewingServer = undefined;
+      early.end();
+    }
     refuseOtherMembers(node.clusterNode);
     this.server = node.app.getHttpServer();
     this.node = node.clusterNode;

@@ -37,6 +37,7 @@ const LOOKUP_INTERVAL_MS = 200;
 export class StandbyProcess {
   private readonly election: Election;
   private candidate: Candidate | null = null;
+  private route: Route | null = null;
   private lookup: { readonly atMs: number; readonly done: Promise<unknown> } | null = null;
 
   private constructor(
@@ -55,7 +56,8 @@ export class StandbyProcess {
       host: {
         createNode: (id, onNodeFailed) => {
           const own = { ...settings, standbys: this.election, lineage: () => parts.copies.watch.lineage };
-          return (this.candidate = new Candidate({ ...parts, id, settings: own, onFailed: onNodeFailed }));
+          const onRenewing = (): void => void (this.route?.type === 'hold' && this.follow(this.route));
+          return (this.candidate = new Candidate({ ...parts, id, settings: own, onFailed: onNodeFailed, onRenewing }));
         },
         route: (route) => this.follow(route),
         reachesTarget: () => front.reachesTarget,
@@ -107,6 +109,7 @@ export class StandbyProcess {
 
   private follow(route: Route): void {
     const server = this.candidate?.server ?? undefined;
+    this.route = route;
     switch (route.type) {
       case 'serve':
         invariant(server !== undefined, 'a node serves before it has started');
@@ -114,7 +117,7 @@ export class StandbyProcess {
       case 'forward':
         return this.front.forward(route.target, route.readiness);
       case 'hold':
-        return this.front.hold();
+        return this.front.hold(this.candidate?.renewingServer);
       case 'refuse':
         return this.front.refuse(route.reason, route.hasNode ? server : undefined);
       default:

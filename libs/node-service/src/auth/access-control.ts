@@ -30,7 +30,7 @@ const BOOTSTRAPPING = errorBody('UNAVAILABLE', 'this node has not loaded its tok
 const MAX_NOTE_CHARACTERS = 300;
 
 export type AccessParts = {
-  readonly reader: StateReader;
+  readonly reader: Pick<StateReader, 'auth' | 'lease' | 'clusterVersion'>;
   readonly node: Pick<ClusterNode, 'hasCaughtUp'>;
   readonly readBarrier: () => Promise<unknown>;
   readonly proposer: Pick<Proposer, 'propose'>;

@@ -1,9 +1,10 @@
 import type { ClusterNode } from '../cluster/cluster-node.js';
+import type { EarlyRenewals } from '../early-renewals/early-renewals.js';
 import { AccessChanges } from './access-changes.js';
 import { AccessControl } from './access-control.js';
 import { ConfiguredTokens, type ConfiguredTokensParts } from './configured-tokens.js';
 
-type Parts = Omit<ConfiguredTokensParts, 'reader'> & { readonly node: ClusterNode };
+type Parts = Omit<ConfiguredTokensParts, 'reader'> & { readonly node: ClusterNode; readonly early: EarlyRenewals };
 
 /** `start` and `stop` include the node's own. */
 type AttachedAccess = {
@@ -17,7 +18,7 @@ type AttachedAccess = {
  * written after a revocation.
  */
 export function attachAccess(parts: Parts): AttachedAccess {
-  const { node, clock, proposer } = parts;
+  const { node, clock, proposer, early } = parts;
   const { reader } = node.state;
   const tokens = new ConfiguredTokens({ ...parts, reader });
   const changes = new AccessChanges(reader, clock);
@@ -25,7 +26,15 @@ export function attachAccess(parts: Parts): AttachedAccess {
   node.state.onReplaced(() => changes.check());
   return {
     access: new AccessControl({
-      reader,
+      reader: {
+        get auth() {
+          return (early.reader ?? reader).auth;
+        },
+        get clusterVersion() {
+          return reader.clusterVersion;
+        },
+        lease: (leaseId) => reader.lease(leaseId),
+      },
       node,
       proposer,
       tokens,

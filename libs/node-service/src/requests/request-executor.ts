@@ -24,6 +24,7 @@ import { quotaExceeded } from '../quota/quota-alarm.js';
 import type { AccessControl } from '../auth/access-control.js';
 import { throwIfDenied } from '../auth/denials.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
+import type { EarlyRenewals } from '../early-renewals/early-renewals.js';
 import type { IdentityQuotas } from '../limits/identity-quotas.js';
 import { ReadRequests } from './read-requests.js';
 import type { ReadSink } from './read-sink.js';
@@ -61,6 +62,7 @@ export type ExecutorParts = HandlerParts & {
   readonly proposer: Pick<Proposer, 'propose' | 'isGated'>;
   readonly access: AccessControl;
   readonly quotas?: Pick<IdentityQuotas, 'reserve' | 'settle'>;
+  readonly early?: Pick<EarlyRenewals, 'loading' | 'renew'>;
   readonly acquisitions: AcquisitionParts;
   readonly random: RandomSource;
 };
@@ -298,8 +300,19 @@ export class RequestExecutor {
     });
   }
 
-  private respond({ id, request }: Identified<RequestWith<'respond'>>, { sink, principal }: Caller): void {
-    const { access } = this.parts;
+  private respond({ id, request }: Identified<RequestWith<'respond'>>, caller: Caller): void {
+    const { access, early } = this.parts;
+    const { sink, principal } = caller;
+    if (early?.loading && request.op === 'leaseKeepAlive') {
+      const { loading } = early;
+      const afterLoad = (): void => void loading.then(() => this.respond({ id, request }, caller));
+      return void early
+        .renew(request, (needs) => access.denial(principal, needs) === null)
+        .then(
+          (result) => (result === null ? afterLoad() : sink.succeed(id, result)),
+          (error: unknown) => sink.fail(id, bodyOf(error)),
+        );
+    }
     const decided = (denial: ErrorBody | null): void => {
       if (denial !== null) return sink.fail(id, denial);
       const guard = access.guard(principal, needsOfRequest(request));

@@ -160,7 +160,7 @@ function takeBatch(waiting: Lookup[]): readonly Lookup[] {
   return waiting.splice(0, count);
 }
 
-async function lookUp(
+export async function lookUp(
   client: ClientBase,
   keys: readonly Uint8Array[],
   writer: Writer,

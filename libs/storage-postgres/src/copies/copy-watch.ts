@@ -65,6 +65,8 @@ export type StoreRepairs = {
   renew(copy: FoundCopy): Promise<{ readonly revision: number; readonly lastIndex: number }>;
   /** By this machine's clock; infinite if the log does not tell. */
   msSinceLastWrite(): Promise<number>;
+  /** Called as soon as the leases are known to continue, which is before `renew`. */
+  keepsLeases?(store: Pick<StoreFacts, 'storeId' | 'place'>): Promise<void>;
 };
 
 type Inspection = {
@@ -173,6 +175,7 @@ export class CopyWatch implements CopyChecks {
         first = { ...first, change: 'run' };
       }
       const { facts, here, verdict, reason, predecessor, mayBeRestart } = await this.judge(client, owner, first);
+      if (!verdict.endsLeases) await repairs.keepsLeases?.(facts);
       if (!verdict.raisesTokens) return this.approve(client, facts, here);
       const idMeanwhile = verdict.endsLeases ? await declareCopy(client, facts) : facts.storeId;
       await client.query(SKIP_USED_GENERATIONS);

@@ -71,6 +71,18 @@ export async function readState(client: ClientBase, epoch: number): Promise<Stor
   return { hardState, entries, tail, checkpoint };
 }
 
+/** Reads and verifies only the entries after the checkpoint, within the caller's snapshot. @throws as `readState` does */
+export async function readTail(client: ClientBase, checkpoint: CheckpointRecord, epoch: number): Promise<LogEntry[]> {
+  const { tail } = await readStateRow(client, epoch);
+  assertCheckpointInLog(checkpoint, tail);
+  const base = checkpoint.meta ?? checkpoint.base;
+  const row = base.index > checkpoint.base.index ? await readRowBefore(client, base.index + 1) : null;
+  const cut = row === null ? checkpoint.cut : { lastIndex: row.firstIndex - 1, checksum: row.previousChecksum };
+  const entries: LogEntry[] = [];
+  assertEnds(await readLog(client, { ...checkpoint, base, cut }, entries), tail);
+  return entries;
+}
+
 /** @throws LogStoreError corrupt when the log's last rows are missing, or there are too many */
 export function assertEnds(end: LogTail, tail: LogTail): void {
   if (end.lastIndex === tail.lastIndex && end.checksum === tail.checksum) return;

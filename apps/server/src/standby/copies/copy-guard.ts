@@ -1,5 +1,11 @@
 import type { Loggers, PartLogger, Stores } from '@latchkey/node-service';
-import { HistoryLostError, LogStoreError, proposedAtMsOfEnvelope, type Verdict } from '@latchkey/replica';
+import {
+  HistoryLostError,
+  LogStoreError,
+  proposedAtMsOfEnvelope,
+  type StorePreview,
+  type Verdict,
+} from '@latchkey/replica';
 import { createStores, type CopyWatch, type FoundCopy, type StandbyAdapters } from '../../node/adapters.js';
 import { WitnessFile } from '../../node/witness-file.js';
 import type { NodeSettings } from '../../settings/settings.js';
@@ -14,7 +20,7 @@ export class CopyGuard {
   constructor(
     private readonly settings: NodeSettings,
     loggers: Loggers,
-    adapters: Pick<StandbyAdapters, 'CopyWatch'>,
+    private readonly adapters: Pick<StandbyAdapters, 'CopyWatch' | 'PostgresPreview'>,
   ) {
     const logger = (this.logger = loggers.part('store'));
     const { databaseUrl: url, nodeId } = settings;
@@ -26,9 +32,16 @@ export class CopyGuard {
     return createStores(this.settings, this.logger, { claimedAs, copies: this.watch });
   }
 
-  /** Call between the claim and the start of the node. Raises the tokens unless the store is proved to continue. @throws LogStoreError */
-  prepare(claimedAs: string): Promise<void> {
+  /**
+   * Call between the claim and the start of the node. Raises the tokens unless the store is proved to continue.
+   * @param onLeasesKept is awaited before that, unless the leases must end
+   * @throws LogStoreError
+   */
+  prepare(claimedAs: string, onLeasesKept?: (store: StorePreview) => Promise<void>): Promise<void> {
+    const { databaseUrl: url, nodeId } = this.settings;
     return this.watch.prepare(claimedAs, {
+      keepsLeases: async ({ storeId, place }) =>
+        onLeasesKept?.(new this.adapters.PostgresPreview({ url, nodeId, owner: claimedAs, storeId, place })),
       renew: (copy) => this.renew(claimedAs, copy),
       msSinceLastWrite: () => this.msSinceLastWrite(claimedAs),
     });

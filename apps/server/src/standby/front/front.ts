@@ -20,6 +20,8 @@ import { WaitingClients } from './waiting-clients.js';
 
 /** What an operator needs of a process that is cut off from its database. */
 const DIAGNOSTIC_PATH = /^\/(?:(?:v1\/(?:status|cluster|auth)|metrics|ui)\/?(?:\?|$)|ui\/)/i;
+/** What can carry a renewal: its route, and the connections of the SDK and of Socket.IO. */
+const RENEWAL_PATH = /^\/(?:v1\/leases\/[^/?]+\/keepalive\/?(?:\?|$)|latchkey\/|socket\.io\/)/i;
 const DRAIN_STEP_MS = 10;
 /** Gives a busy keep-alive client time for one more request, whose response tells it to close. */
 const MIN_DRAIN_MS = 100;
@@ -39,8 +41,10 @@ export type FrontHost = {
 type Mode =
   | { readonly kind: 'serve'; readonly server: Server; readonly isReady: () => boolean }
   | { readonly kind: 'forward'; readonly readiness: Readiness; readonly server?: undefined }
-  | { readonly kind: 'hold'; readonly server?: undefined }
+  | { readonly kind: 'hold'; readonly server: Server | undefined }
   | { readonly kind: 'refuse'; readonly reason: string; readonly server: Server | undefined };
+
+const isRenewing = ({ kind, server }: Mode): boolean => kind === 'hold' && server !== undefined;
 
 /** Owns the client port for the life of a process, and takes each client to whichever process is active. Every call is idempotent. */
 export class Front {
@@ -56,6 +60,7 @@ export class Front {
   private mode: Mode = { kind: 'refuse', reason: 'this process is starting', server: undefined };
   private target: Target | null = null;
   private readyUntilMs = 0;
+  private hasBeenReady = false;
   private isStopping = false;
   private closing: Promise<void> | null = null;
 
@@ -122,9 +127,9 @@ export class Front {
     target.warnIfUnreachable();
   }
 
-  /** New requests wait. Those under way go on, here or at the target. */
-  hold(): void {
-    this.enter({ kind: 'hold' }, this.target);
+  /** New requests wait. Those under way go on, here or at the target. With `server`, renewals go to it, and the target is left. */
+  hold(server?: Server): void {
+    this.enter({ kind: 'hold', server }, server === undefined ? this.target : null);
   }
 
   /** Drops all clients. With `server`, the status, the metrics and the dashboard's files still come from it. */
@@ -163,7 +168,9 @@ export class Front {
     this.noteReadiness();
     if (mode.kind === before.kind && mode.server === before.server && target === targetBefore) return;
     if (target !== targetBefore) targetBefore?.close();
-    if (mode.kind === 'refuse' || mode.kind === 'forward') for (const socket of this.served) socket.destroy();
+    const hasLoadFailed = isRenewing(before) && mode.server !== before.server;
+    if (mode.kind === 'refuse' || mode.kind === 'forward' || hasLoadFailed)
+      for (const socket of this.served) socket.destroy();
     if (mode.server !== undefined && !this.startedServers.has(mode.server)) {
       this.startedServers.add(mode.server);
       mode.server.emit('listening');
@@ -206,11 +213,16 @@ export class Front {
     const isDiagnostic = isRead(request) && !isWebSocket && DIAGNOSTIC_PATH.test(request.url ?? '');
     if (mode.kind === 'refuse')
       return mode.server !== undefined && isDiagnostic ? { kind: 'local', server: mode.server } : mode;
+    const isRenewal = RENEWAL_PATH.test(request.url ?? '');
+    if (isRenewal && mode.server !== undefined) return { kind: 'local', server: mode.server };
     // What came through a tunnel never enters another, so there is no loop.
     if (forwarderOf(request.socket) !== null) return { kind: 'refuse', reason: TAKEOVER };
     if (this.isStopping && isWebSocket) return { kind: 'refuse', reason: STOPPING };
     const takes = mode.kind === 'forward' ? target?.report?.takes : 'none';
-    if (target !== null && (takes === 'all' || (takes === 'diagnostics' && isDiagnostic)))
+    if (
+      target !== null &&
+      (takes === 'all' || (takes === 'renewals' && isRenewal) || (takes === 'diagnostics' && isDiagnostic))
+    )
       return { kind: 'target', target };
     return {
       kind: 'wait',
@@ -222,6 +234,7 @@ export class Front {
     const { mode } = this;
     if (this.isStopping) return { takes: 'none', problem: 'the active process is stopping' };
     if (mode.kind === 'serve') return { takes: 'all', problem: this.problem() };
+    if (isRenewing(mode)) return { takes: 'renewals', problem: null };
     if (mode.kind !== 'refuse') return { takes: 'none', problem: mode.kind === 'hold' ? null : TAKEOVER };
     return {
       takes: mode.server === undefined ? 'none' : 'diagnostics',
@@ -234,7 +247,8 @@ export class Front {
     const { mode } = this;
     if (mode.kind === 'serve') return mode.isReady() ? null : 'the active process is not ready';
     if (mode.kind === 'refuse') return mode.reason;
-    if (mode.kind === 'hold') return TAKEOVER;
+    // A load balancer would keep renewals from a process that is not ready. A new one is not ready until it has loaded.
+    if (mode.kind === 'hold') return isRenewing(mode) && this.hasBeenReady ? null : TAKEOVER;
     if (typeof mode.readiness === 'object') return mode.readiness.problem;
     const report = this.target?.report ?? null;
     if (report !== null) return report.problem;
@@ -247,6 +261,7 @@ export class Front {
       this.readyUntilMs = 0;
     else if (this.problem() === null) this.readyUntilMs = Infinity;
     else this.readyUntilMs = Math.min(this.readyUntilMs, performance.now() + READY_GRACE_MS);
+    this.hasBeenReady ||= this.readyUntilMs === Infinity;
   }
 
   private whyNotReady(): string | null {

@@ -151,9 +151,12 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     }
   }
 
-  private announcement(leaderId: string | null): NodeAnnouncement {
+  private announcement(knownLeaderId: string | null): NodeAnnouncement {
     const { nodeId } = this.settings;
-    const { historyId } = this.node.state.reader;
+    const { reader: preview } = this.service.early;
+    // Clients leave a node without a leader.
+    const leaderId = preview === null ? knownLeaderId : nodeId;
+    const { historyId } = preview ?? this.node.state.reader;
     if (historyId === null) return [nodeId, leaderId];
     const lineage = this.settings.lineage?.() ?? null;
     return lineage === null ? [nodeId, leaderId, historyId] : [nodeId, leaderId, historyId, lineage];
@@ -164,7 +167,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     if (!client.socket.connected) return undefined;
     const frame = this.frameOf(message);
     if (frame === null) return this.receiveDense(client, message);
-    if (typeof frame === 'object') client.connection.receive(frame);
+    if (typeof frame === 'object') client.connection.receive(frame, message.byteLength);
     else this.refuse(client, frame);
     return undefined;
   }
@@ -172,7 +175,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   private *receiveDense(client: Client, message: Buffer): Steps {
     try {
       const problem = yield* readDenseFrame(message.subarray(1), this.settings, (frame) => {
-        if (client.socket.connected) client.connection.receive(frame);
+        if (client.socket.connected) client.connection.receive(frame, message.byteLength);
       });
       if (problem !== null) this.refuse(client, problem);
     } catch (error) {

@@ -1,0 +1,135 @@
+import type { RequestOf, ResultOf } from '@latchkey/contracts';
+import { commandOfEnvelope, proposedAtMsOfEnvelope, type Clock, type StorePreview } from '@latchkey/replica';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
+import {
+  ADMIN_ONLY,
+  leaseId,
+  leaseNeed,
+  LeasePreview,
+  PREVIEW_SECTIONS,
+  QUEUE_PREFIXES,
+  type Need,
+} from '@latchkey/state-machine';
+import type { PartLogger } from '../ports/loggers.js';
+import { wireError } from '../wire/wire-error.js';
+
+type Run = {
+  readonly store: StorePreview;
+  readonly preview: LeasePreview;
+  queueKeys: Promise<void> | null;
+  /** The last confirmation of the claim that was asked for, and the one that has yet to begin. */
+  lastRound: Promise<boolean>;
+  nextRound: Promise<boolean> | null;
+};
+
+/** A log entry takes about a microsecond to decode for this many bytes. */
+const BYTES_PER_WORK = 32;
+
+/**
+ * Acknowledges renewals while a sole voter loads its store. It writes and counts nothing: whichever process leads next
+ * starts after the claim was confirmed here, and then counts a full TTL. See docs/internals/decisions/0048-early-renewals.md.
+ */
+export class EarlyRenewals {
+  /** Set while clients can reach a node that has not loaded. It resolves at `end`. */
+  loading: Promise<void> | null = null;
+  private run: Run | null = null;
+  private endLoading = (): void => undefined;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly logger: PartLogger,
+  ) {}
+
+  /** What the state will be, as far as a connection and a renewal depend on it. Null unless leases are renewed here. */
+  get reader(): LeasePreview['reader'] | null {
+    return this.run?.preview.reader ?? null;
+  }
+
+  /** Await it before the node starts. After a failure renewals wait for the load, which reports what is wrong with the store. */
+  async begin(store: StorePreview): Promise<void> {
+    const startedAtMs = this.clock.nowMs();
+    try {
+      const preview = await schedulerOf(this.clock).share(previewOf(await store.read(PREVIEW_SECTIONS)), 'apply');
+      if (preview.reader.leaseCount === 0) return store.close();
+      this.run = { store, preview, queueKeys: null, lastRound: Promise.resolve(true), nextRound: null };
+      this.loading = new Promise((resolve) => (this.endLoading = resolve));
+      this.logger.info('renewing leases while the store loads', {
+        readMs: Math.round(this.clock.nowMs() - startedAtMs),
+      });
+    } catch (error) {
+      store.close();
+      this.logger.warn('cannot renew leases until the store has loaded', { error: String(error) });
+    }
+  }
+
+  /** Call before the node's lessor starts to count. */
+  stopRenewing(): void {
+    this.run?.store.close();
+    this.run = null;
+  }
+
+  /** Call when the load has ended, with or without success. */
+  end(): void {
+    this.stopRenewing();
+    this.loading = null;
+    this.endLoading();
+  }
+
+  /** Resolves to null if only the loaded node can decide. @throws WireError UNAVAILABLE */
+  async renew(
+    { id: text, holding }: RequestOf<'leaseKeepAlive'>,
+    isAllowed: (needs: readonly Need[]) => boolean,
+  ): Promise<ResultOf<'leaseKeepAlive'> | null> {
+    const { run, clock } = this;
+    const [id, arrivedAtMs] = [leaseId(text), clock.nowMs()];
+    const ttlMs = run?.preview.ttlMsOf(id) ?? null;
+    if (run === null || ttlMs === null) return null;
+    const { auth, revision } = run.preview.reader;
+    // Who may use a lease without an owner depends on its keys.
+    if (!isAllowed(auth.leaseOwner(id) === undefined ? ADMIN_ONLY : [leaseNeed(id)])) return null;
+    if (holding?.some((token) => token <= revision) === true) await (run.queueKeys ??= this.readQueueKeys(run));
+    if (holding !== undefined && !run.preview.keeps(id, holding)) return null;
+    const hasClaim = await this.confirm(run);
+    if (this.run !== run) return null;
+    if (!hasClaim) throw wireError('UNAVAILABLE', 'this process cannot confirm its claim on the database');
+    const remainingMs = Math.max(0, Math.floor(arrivedAtMs + ttlMs - clock.nowMs()));
+    return { revision, id, ttlMs, remainingMs, ...(holding && { lost: [] }) };
+  }
+
+  /** Renewals share a round only if it begins after they have arrived. */
+  private confirm(run: Run): Promise<boolean> {
+    run.nextRound ??= run.lastRound.then(async (wasConfirmed) => {
+      run.nextRound = null;
+      if (this.run !== run) return false;
+      try {
+        await run.store.confirmClaim();
+        return true;
+      } catch (error) {
+        if (wasConfirmed && this.run === run) this.logger.warn('cannot confirm renewals', { error: String(error) });
+        return false;
+      }
+    });
+    return (run.lastRound = run.nextRound);
+  }
+
+  private async readQueueKeys(run: Run): Promise<void> {
+    try {
+      const rows = await run.store.readCurrentVersions(QUEUE_PREFIXES);
+      await schedulerOf(this.clock).share(run.preview.addQueueKeys(rows));
+    } catch (error) {
+      if (this.run === run) this.logger.warn('renewals with `holding` wait for the load', { error: String(error) });
+    }
+  }
+}
+
+function* previewOf({ rows, tail }: Awaited<ReturnType<StorePreview['read']>>): Steps<LeasePreview> {
+  const preview = new LeasePreview();
+  yield* preview.restore(rows);
+  for (const entry of tail) {
+    if (entry.type !== 'command') continue;
+    const { term, data } = entry;
+    preview.follow({ term, proposedAtMs: proposedAtMsOfEnvelope(data), command: commandOfEnvelope(data) });
+    yield Math.ceil(data.length / BYTES_PER_WORK);
+  }
+  return preview;
+}

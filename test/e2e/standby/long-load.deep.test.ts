@@ -1,0 +1,70 @@
+// @module-tag posix
+// @module-tag postgres
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '@latchkey/sdk';
+import { io } from 'socket.io-client';
+import { expect, it, onTestFinished } from 'vitest';
+import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { fillStore, FREQUENT_CHECKPOINTS, narrowLink } from './long-load.js';
+import { clientOf, PairProcess } from './pair.js';
+
+const TTL_MS = 2_000;
+
+async function call({ url }: PairProcess, method: string, path: string, body?: object) {
+  const response = await fetch(`${url}/v1/${path}`, { method, body: body ? JSON.stringify(body) : null });
+  return { status: response.status, ...((await response.json()) as { id: string; fencingToken: number }) };
+}
+
+it('keeps a lock with a TTL of 2 s through a crash and a longer load, and renews nothing that has ended', async () => {
+  const database = await createManagedDatabase();
+  const link = await narrowLink(database.url);
+  const active = await PairProcess.start(database.url, FREQUENT_CHECKPOINTS);
+  const standby = await PairProcess.start(link.url);
+  const holdOverHttp = async (name: string) => {
+    const { id } = await call(active, 'POST', 'leases', { ttlMs: 120_000 });
+    return { id, holding: [(await call(active, 'POST', `locks/${name}/acquire`, { lease: id })).fencingToken] };
+  };
+  const renew = ({ id, holding }: { id: string; holding?: number[] }) =>
+    call(standby, 'PUT', `leases/${id}/keepalive`, { holding });
+  const [old, revoked] = [await holdOverHttp('old'), await holdOverHttp('revoked')];
+  const [forcedEarly, forcedLate] = [await holdOverHttp('early'), await holdOverHttp('late')];
+  const rival = await clientOf(standby);
+  await call(active, 'DELETE', 'locks/early');
+  await fillStore(rival, database.url);
+  const recent = await holdOverHttp('recent');
+  await call(active, 'DELETE', 'locks/late');
+  await call(active, 'DELETE', `leases/${revoked.id}`);
+  await using client = await connect({ endpoints: [standby.url], sessionTtlMs: TTL_MS, requestTimeoutMs: 60_000 });
+  const lock = await client.lock('held').acquire();
+
+  await active.program.stop('SIGKILL');
+  await standby.program.printed(/renewing leases while/);
+  const socket = io(standby.url, { transports: ['websocket'] });
+  onTestFinished(() => void socket.close());
+  const writes = Promise.all(
+    ['first', 'second'].map((value, at) => sleep(at * 500).then(() => client.kv.put('k', value))),
+  );
+  const waiting = [
+    renew({ id: revoked.id }),
+    renew(forcedEarly),
+    renew(forcedLate),
+    socket.emitWithAck('lease:get', { id: old.id }),
+  ];
+  for (const lease of [old, recent]) expect(await renew(lease)).toMatchObject({ status: 200, lost: [] });
+  expect(await socket.emitWithAck('lease:keepalive', old)).toMatchObject({ ok: true });
+  expect(await Promise.race([...waiting, writes, sleep(3 * TTL_MS, 'all wait')])).toBe('all wait');
+  expect(await standby.statusOf('/readyz')).toBe(200);
+  expect(standby.isActive).toBe(false);
+
+  link.widen();
+  expect(await Promise.all(waiting)).toMatchObject([
+    { status: 404 },
+    { lost: forcedEarly.holding },
+    { lost: forcedLate.holding },
+    { ok: true },
+  ]);
+  const [first, second] = await writes;
+  expect(second?.revision).toBe((first?.revision ?? NaN) + 1);
+  expect(await rival.lock('held').tryAcquire()).toBeNull();
+  expect(lock.signal.reason).toBeUndefined();
+});

@@ -1,0 +1,121 @@
+// @module-tag posix
+// @module-tag postgres
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect, type Latchkey } from '@latchkey/sdk';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { fillStore, FREQUENT_CHECKPOINTS, narrowLink } from '../../e2e/standby/long-load.js';
+import { PairProcess } from '../../e2e/standby/pair.js';
+import { TestAuthority, tlsVariables } from '../../support/certificates.js';
+import type { Variables } from '../../support/launcher/program.js';
+import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { Pooler } from '../../support/poolers.js';
+import { queryOnce } from '../../support/postgres.js';
+import { importReleasedSdk, RELEASES } from './released-build.js';
+
+const TTL_MS = 10_000;
+const RENEWING = /renewing leases while/;
+const TOKEN = `lk_${'t0Ken'.repeat(9)}`;
+
+async function startFilled(databaseUrl: string, settings: Variables = {}) {
+  const link = await narrowLink(databaseUrl);
+  const active = await PairProcess.start(databaseUrl, { ...FREQUENT_CHECKPOINTS, ...settings });
+  const standby = await PairProcess.start(link.url, settings);
+  const token = settings['LATCHKEY_BOOTSTRAP_TOKEN'];
+  const options = { endpoints: [active.url, standby.url], ...(token && { token }) };
+  {
+    await using client = await connect(options);
+    await fillStore(client, databaseUrl);
+  }
+  const expectKept = async (clients: readonly Latchkey[], fault: () => Promise<unknown>): Promise<void> => {
+    const locks = await Promise.all(clients.map((client, at) => client.lock(`held/${at}`).acquire()));
+    await fault();
+    await standby.program.printed(RENEWING);
+    await sleep(TTL_MS);
+    expect(standby.isActive).toBe(false);
+    link.widen();
+    await standby.active();
+    await using rival = await connect(options);
+    for (const { name, signal } of locks)
+      expect([signal.reason, await rival.lock(name).tryAcquire()]).toEqual([undefined, null]);
+    await Promise.all(clients.map((client) => client.close()));
+  };
+  return { link, active, standby, options, expectKept };
+}
+
+async function grant({ url }: PairProcess): Promise<string> {
+  const response = await fetch(`${url}/v1/leases`, { method: 'POST', body: '{"ttlMs": 120000}' });
+  return ((await response.json()) as { id: string }).id;
+}
+
+const renew = async ({ url }: PairProcess, id: string): Promise<number> =>
+  (await fetch(`${url}/v1/leases/${id}/keepalive`, { method: 'PUT' })).status;
+
+describe('a load that outlasts the TTL', () => {
+  it('keeps the locks of every released SDK through a planned stop', async () => {
+    const { active, options, expectKept } = await startFilled((await createManagedDatabase()).url);
+    const clients = await Promise.all(RELEASES.map(async (each) => (await importReleasedSdk(each)).connect(options)));
+    await expectKept(clients, () => active.program.stop());
+  });
+
+  it('keeps locks with access control and TLS, also via another standby', async () => {
+    const authority = await TestAuthority.create();
+    onTestFinished(() => authority.remove());
+    const settings = { ...tlsVariables('CLIENT', await authority.node(), 'optional'), LATCHKEY_BOOTSTRAP_TOKEN: TOKEN };
+    const database = await createManagedDatabase();
+    const { active, standby, expectKept } = await startFilled(database.url, settings);
+    const third = await PairProcess.start(database.url, settings);
+    const secured = ({ port }: PairProcess) =>
+      connect({ endpoints: [`https://127.0.0.1:${port}`], token: TOKEN, tls: { ca: authority.ca } });
+    await expectKept([await secured(standby), await secured(third)], async () => {
+      third.program.child.kill('SIGSTOP');
+      await active.program.stop('SIGKILL');
+      await standby.program.printed(RENEWING);
+      third.program.child.kill('SIGCONT');
+      expect(await renew(standby, '0000000000000001')).toBe(401);
+    });
+  });
+
+  it('keeps a lock through a pooler in transaction mode', { tags: ['pgbouncer'] }, async () => {
+    await using pooler = await Pooler.pgbouncer((await createManagedDatabase()).url);
+    const { active, options, expectKept } = await startFilled(pooler.url);
+    await expectKept([await connect(options)], () => active.program.stop('SIGKILL'));
+  });
+
+  it('keeps a lock while the tokens jump', async () => {
+    const database = await createManagedDatabase();
+    // Without the server's start time, no takeover can prove continuity.
+    await queryOnce(database.superuserUrl, 'REVOKE EXECUTE ON FUNCTION pg_postmaster_start_time() FROM PUBLIC');
+    const { active, standby, options, expectKept } = await startFilled(database.url);
+    await expectKept([await connect(options)], () => active.program.stop('SIGKILL'));
+    expect(standby.program.output).toContain('raised the revision and kept the leases');
+  });
+
+  it('renews no lease of a copy that has lost writes', async () => {
+    const database = await createManagedDatabase();
+    const { link, active, standby } = await startFilled(database.url);
+    const id = await grant(active);
+    active.program.child.kill('SIGSTOP');
+    await queryOnce(database.url, "UPDATE latchkey.store SET store_id = 'copy'");
+    await active.program.stop('SIGKILL');
+    await standby.program.printed(/claiming the store/);
+    expect(await renew(standby, id)).toBe(503);
+    link.widen();
+    await standby.active();
+    expect(await renew(standby, id)).toBe(404);
+  });
+
+  it('stops renewing when the database names another owner, before a heartbeat shows it', async () => {
+    const database = await createManagedDatabase();
+    const { active, standby } = await startFilled(database.url);
+    const id = await grant(active);
+    await active.program.stop('SIGKILL');
+    await standby.program.printed(RENEWING);
+    expect(await renew(standby, id)).toBe(200);
+    // The load's own claim, which comes before its read of the log, would undo the change.
+    const reading =
+      "SELECT FROM pg_stat_activity WHERE usename = user AND application_name = 'latchkey n1' AND query LIKE '%COPY%'";
+    await expect.poll(() => queryOnce(database.url, reading)).toHaveLength(1);
+    await queryOnce(database.url, 'UPDATE latchkey.identity SET owner = gen_random_uuid()');
+    expect(await renew(standby, id)).toBe(503);
+  });
+});
