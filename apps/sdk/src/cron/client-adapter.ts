@@ -46,19 +46,21 @@ const signalOf = (context: LockContext): AbortSignal => context.signal ?? new Ab
 function realHold(context: LockContext, store: JobStorage, entry: HeldEntry): Hold {
   const signal = signalOf(context);
   HELD_BY_JOBS.add(entry);
-  const read: Hold['read'] = () => {
-    const hasSession = entry.parts.lease.isLive;
-    if (entry.isReleased) return { lock: 'released', hasSession };
-    return { lock: signal.aborted ? 'lost' : hasSession ? 'held' : 'expired', hasSession };
+  return {
+    context,
+    signal,
+    state: () => (entry.isReleased ? 'released' : signal.aborted ? 'lost' : 'held'),
+    checkSession: () => entry.parts.lease.isLive,
+    isCaller: () => enclosingFrames().some((frame) => frame.entry === entry),
+    begin: (view, start) => store.begin(view, start, entry),
   };
-  const isCaller = (): boolean => enclosingFrames().some((frame) => frame.entry === entry);
-  return { context, signal, read, isCaller, begin: (view, start) => store.begin(view, start, entry) };
 }
 
 const holdOfDouble = (context: LockContext, claims: ClaimStorage): Hold => ({
   context,
   signal: signalOf(context),
-  read: () => ({ lock: signalOf(context).aborted ? 'lost' : 'held', hasSession: false }),
+  state: () => (signalOf(context).aborted ? 'lost' : 'held'),
+  checkSession: () => false,
   isCaller: () => false,
   // No later run could read a checkpoint.
   begin: async (view, start) => ({ ...(await claims.begin(view, start)), save: doNothing }),

@@ -58,8 +58,13 @@ export class CronRun {
 
   send(type: RunEvent['type']): void {
     const { host, closing } = this.scope;
+    // After a frozen process, these can come before the timer that ends the session, and are its result.
+    const isBadNews = type === 'timeout' || type === 'threw' || type === 'threwBeforeStop';
+    if (isBadNews && this.#state.timedOutAtMs === undefined) this.hold.checkSession();
+    const lock = this.hold.state();
+    const isUnlocked = (type === 'lockEnded' || type === 'releaseIsOld') && this.hold.checkSession();
     const canMove = this.stored.usesCheckpoints && !this.#abort.signal.aborted && !closing.aborted;
-    const [state, ...effects] = step(this.#state, { type, nowMs: host.clock.nowMs(), canMove, ...this.hold.read() });
+    const [state, ...effects] = step(this.#state, { type, nowMs: host.clock.nowMs(), canMove, lock, isUnlocked });
     this.#state = state;
     for (const effect of effects) this.#carryOut(effect);
   }
@@ -119,8 +124,8 @@ export class CronRun {
     if (failure && !isLogged) logError(host.log, `${job.name} failed`, failure.error, mask);
     this.#watching.abort();
     // A save that is still in flight must not bring back the checkpoint that a success deletes.
-    await this.stored.saves;
-    const isReleased = this.hold.read().lock === 'released';
+    if (this.stored.saves) await this.stored.saves;
+    const isReleased = this.hold.state() === 'released';
     const recorded = isReleased ? new AbortController() : childController(this.hold.signal);
     void this.stored.end(end(), failure?.error).then(() => recorded.abort());
     // The next holder must find the outcome.

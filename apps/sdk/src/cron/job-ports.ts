@@ -33,7 +33,9 @@ export interface StoredRun {
 export type Hold = {
   readonly context: LockContext;
   readonly signal: AbortSignal;
-  read(): Pick<RunEvent, 'lock' | 'hasSession'>;
+  state(): RunEvent['lock'];
+  /** Asking ends a session whose time has run out, as after a frozen process, and so aborts the signal. */
+  checkSession(): boolean;
   /** Whether the calling code runs under this hold. */
   isCaller(): boolean;
   begin(view: JobView, start: Start): Promise<StoredRun | null>;

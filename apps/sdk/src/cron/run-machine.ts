@@ -24,8 +24,6 @@ export type RunState = Readonly<{
   end?: RunEnd;
 }>;
 
-/** `expired`: the session is over, but the timer that reports that has yet to fire, as after a frozen process. */
-type LockState = 'held' | 'expired' | 'released' | 'lost';
 type Timer = 'timeout' | 'releaseIsOld' | keyof typeof GRACE_MS;
 type Settled = 'returned' | 'threw' | 'threwBeforeStop';
 type Notice = 'uncaught' | 'stopping' | 'closing' | 'saving' | 'saveRefused' | 'lockEnded' | 'wanted';
@@ -34,8 +32,9 @@ type Notice = 'uncaught' | 'stopping' | 'closing' | 'saving' | 'saveRefused' | '
 export type RunEvent = Readonly<{
   type: 'started' | 'tick' | Notice | Timer | Settled;
   nowMs: number;
-  lock: LockState;
-  hasSession: boolean;
+  lock: 'held' | 'released' | 'lost';
+  /** Whether the lock has ended, but not the session. */
+  isUnlocked: boolean;
   /** It uses checkpoints, its signal has not aborted, and its client is open. */
   canMove: boolean;
 }>;
@@ -68,7 +67,7 @@ export function step(run: RunState, event: RunEvent): Step {
     case 'saveRefused':
       return [event.lock === 'released' ? run : { ...run, isSaveRefused: true }];
     case 'timeout':
-      return event.lock === 'lost' || event.lock === 'expired' || run.isHandedOver ? [run] : timeOut(run, event);
+      return event.lock === 'lost' || run.isHandedOver ? [run] : timeOut(run, event);
     case 'lockEnded':
       // A function that has released its lock has not been asked to stop.
       if (event.lock === 'released') return [run, ...afterTimeoutMs(run, 'releaseIsOld')];
@@ -93,8 +92,7 @@ export function step(run: RunState, event: RunEvent): Step {
 /** A function may return only because its signal aborted, and may throw only because a shutdown has closed its pool. */
 function endOf({ timedOutAtMs, stop, isHandedOver, isSaveRefused }: RunState, { type, lock }: RunEvent): RunEnd {
   if (timedOutAtMs !== undefined) return { outcome: 'failed', timedOutAtMs };
-  const isLost = lock === 'lost' || isSaveRefused || (lock === 'expired' && type !== 'returned');
-  if (isLost || isHandedOver || (stop && type === 'threw'))
+  if (lock === 'lost' || isSaveRefused || isHandedOver || (stop && type === 'threw'))
     return { outcome: 'interrupted', interruptedBy: stop ?? 'lostLock' };
   return { outcome: type === 'returned' ? 'succeeded' : 'failed' };
 }
@@ -102,8 +100,8 @@ function endOf({ timedOutAtMs, stop, isHandedOver, isSaveRefused }: RunState, { 
 const afterTimeoutMs = ({ job }: RunState, event: Timer): RunEffect[] =>
   job.timeoutMs === undefined ? [] : [{ type: 'timer', event, ms: job.timeoutMs }];
 
-function grace({ hasSession }: RunEvent): RunEffect {
-  const event = hasSession ? 'unlocked' : 'sessionLost';
+function grace({ isUnlocked }: RunEvent): RunEffect {
+  const event = isUnlocked ? 'unlocked' : 'sessionLost';
   return { type: 'timer', event, ms: GRACE_MS[event] };
 }
 
