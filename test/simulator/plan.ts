@@ -49,6 +49,7 @@ export const FAULT_CLASSES = [
   'tinySteps',
   'duplicateProcess',
   'twoMajorities',
+  'timedLocks',
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];
 
@@ -93,9 +94,9 @@ export const PROFILES = [
 ] as const;
 export type Profile = (typeof PROFILES)[number];
 
-/** No seed draws the others: a profile turns on `duplicateProcess`, and `twoMajorities` is not tolerated. */
+/** No seed draws the others: a profile turns on `duplicateProcess`, `twoMajorities` is not tolerated, and `timedLocks` adds clients. */
 export const DRAWN_CLASSES: readonly FaultClass[] = FAULT_CLASSES.filter(
-  (name) => name !== 'duplicateProcess' && name !== 'twoMajorities',
+  (name) => name !== 'duplicateProcess' && name !== 'twoMajorities' && name !== 'timedLocks',
 );
 
 /** The profiles in which processes are replaced while they run, and their initial number of voters. */

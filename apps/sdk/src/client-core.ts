@@ -36,6 +36,7 @@ import { LeaseGranter } from './session/lease-granter.js';
 import { SessionKeeper } from './session/session-keeper.js';
 import { listenForAbort, stopListening } from './shared-signal.js';
 import { WatchHub } from './watch/watch-hub.js';
+import { TimedHolds } from './locks/timed/timed-holds.js';
 
 /** How long `close()` tries to end the session on the cluster. */
 export const CLOSE_TIMEOUT_MS = 2_000;
@@ -58,6 +59,7 @@ export class ClientCore {
   readonly requests: RequestPipeline;
   readonly watches: WatchHub;
   readonly queues: QueueClient;
+  readonly timedHolds: TimedHolds;
   readonly config: ConfigParts;
   readonly granter: LeaseGranter;
   readonly heartbeatStarter: HeartbeatStarter;
@@ -119,12 +121,11 @@ export class ClientCore {
     });
     const { requests, watches, granter } = this;
     const { sessionTtlMs } = settings;
-    const mutexes = new LocalMutexes(clock);
     this.queues = new QueueClient({
       requests,
       watches,
       clock,
-      mutexes,
+      mutexes: new LocalMutexes(clock),
       instance: this.instance,
       sessions: this.sessions,
       sessionTtlMs,
@@ -132,6 +133,7 @@ export class ClientCore {
       abandoned: granter.abandoned,
       whyUnanswered,
     });
+    this.timedHolds = new TimedHolds({ clock, requests, granter, newLeaseId });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.sessions, sessionTtlMs });
     const sleeps = new Sleeps(clock);
     const readers = new ReaderRegistry({ requests, sleeps, clock, random });
@@ -218,6 +220,7 @@ export class ClientCore {
     this.sessions.close();
     this.#registrar?.close();
     this.queues.close();
+    this.timedHolds.close();
     this.config.readers.close();
     this.watches.close();
     const deadlineMs = this.platform.clock.nowMs() + CLOSE_TIMEOUT_MS;
@@ -251,6 +254,7 @@ export class ClientCore {
         watch: (frame) => {
           this.#heard();
           this.queues.evictions.frame(frame);
+          this.timedHolds.frame(frame);
           this.config.readers.frame(frame);
           this.watches.frame(frame);
         },
@@ -358,6 +362,7 @@ export class ClientCore {
     this.#registrar?.connected();
     this.watches.connected();
     this.queues.evictions.connected();
+    this.timedHolds.connected();
     this.config.readers.connected();
     this.events.emit('connected', { endpoint });
   }
@@ -366,6 +371,7 @@ export class ClientCore {
     this.#probe.stop();
     this.watches.disconnected();
     this.queues.evictions.disconnected();
+    this.timedHolds.disconnected();
     this.config.readers.disconnected();
     this.requests.disconnected();
     this.#serviceCheck.disconnected();

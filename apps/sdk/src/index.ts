@@ -25,6 +25,8 @@ export type {
 export { detached } from './locks/call-chain.js';
 export { LockHandle } from './locks/lock-handle.js';
 export { Lock } from './locks/lock.js';
+export { TimedHold, type ExtendOptions } from './locks/timed/timed-hold.js';
+export { TimedLockHandle, type TimedLockContext, type TimedLockOptions } from './locks/timed/timed-lock-handle.js';
 
 export type { CampaignOptions } from './elections/election-handle.js';
 export { ElectionHandle } from './elections/election-handle.js';

@@ -28,6 +28,7 @@ import { warnOnce } from './option-warnings.js';
 import { PartitionGroup } from './partitions/partition-group.js';
 import type { PartitionOptions } from './partitions/partition-options.js';
 import { CONSISTENCY_RULES, consistencyField, type ConsistencyOptions } from './requests/read-consistency.js';
+import { TimedLockHandle, type TimedLockOptions } from './locks/timed/timed-lock-handle.js';
 
 const checkLease = optionCheck<{ readonly ttlMs: number }>('lease', { ttlMs: CHECKED_LATER });
 const checkList = optionCheck<ConsistencyOptions>('listLocks', CONSISTENCY_RULES);
@@ -82,9 +83,17 @@ export class Latchkey implements AsyncDisposable {
     return semaphore(this.core, name, options);
   }
 
-  /** Up to 64 exclusive locks, granted together under one fencing token. `name`, `inspect` and `history` refer to the first. */
+  /** Up to 256 exclusive locks, granted together under one fencing token. `name`, `inspect` and `history` refer to the first. */
   lockAll(names: readonly string[], options: LockOptions = {}): LockHandle {
     return multiLock(this.core, names, options);
+  }
+
+  /**
+   * An exclusive lock, or up to 256 together, whose hold lasts for `ttlMs` whatever happens to this client. It shares its queue
+   * and its fencing tokens with `lock(name)`, which is the usual choice.
+   */
+  timedLock(names: string | readonly string[], options: TimedLockOptions): TimedLockHandle {
+    return new TimedLockHandle(this.core, names, options);
   }
 
   /**
@@ -245,7 +254,7 @@ export class Latchkey implements AsyncDisposable {
     return this.core.events.on(name, listener);
   }
 
-  /** Ends the session, so that its locks are free at once, and settles everything still pending. Takes 2 s at most. May be called again. */
+  /** Ends the session, so that its locks, except timed ones, are free at once, and settles everything still pending. Takes 2 s at most. May be called again. */
   close(): Promise<void> {
     return this.core.close();
   }

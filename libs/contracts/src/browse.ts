@@ -1,11 +1,11 @@
 import type { InstanceInfo } from './instance.js';
 import type { LockHold } from './operations/locks.js';
-import type { LockMode } from './records.js';
+import type { LockMode, WireQueueEntry } from './records.js';
 
 /** One page of a listing under `/v1/browse`. `total` counts the matches that the caller may read. */
 export type BrowsePage<Item> = { readonly total: number; readonly items: readonly Item[] };
 
-export type QueueEntrySummary = {
+export type QueueEntrySummary = Pick<WireQueueEntry, 'ttlMs' | 'holdId' | 'remainingMs'> & {
   readonly lease: string;
   /** Without labels once its session has ended. */
   readonly instance: InstanceInfo | null;
@@ -33,7 +33,7 @@ export type QueueSummary = {
   readonly waiters: readonly QueueEntrySummary[];
 };
 
-export type HoldSummary = Pick<QueueEntrySummary, 'lease' | 'instance' | 'owner' | 'fencingToken'> & {
+export type HoldSummary = Pick<QueueEntrySummary, 'lease' | 'instance' | 'owner' | 'fencingToken' | 'ttlMs'> & {
   readonly acquiredAtMs: number;
   readonly endedAtMs: number;
   readonly endReason: NonNullable<LockHold['endReason']>;

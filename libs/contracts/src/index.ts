@@ -82,16 +82,7 @@ export type {
   WireOperationResult,
 } from './operations/kv.js';
 export type { LEASE_OPERATIONS, LeaseResult } from './operations/leases.js';
-export type {
-  AcquireRequest,
-  AcquireResult,
-  Blocker,
-  LockHold,
-  LockKindFields,
-  LOCK_OPERATIONS,
-  WireBlocker,
-  WireQueueSpace,
-} from './operations/locks.js';
+export type { AcquireResult, Blocker, LockHold, LOCK_OPERATIONS, WireBlocker } from './operations/locks.js';
 export type { WatchMessage, WatchRequest, WireEvent } from './watch.js';
 export { isLeaseIdText, isWellFormedText } from './validation/field-checks.js';
 export { isNestedTooDeep, MAX_JSON_DEPTH } from './validation/json-depth.js';
@@ -216,3 +207,4 @@ export type {
   Requester,
 } from './jobs/cron-records.js';
 export { sourceText, takeOverFlag } from './source-text.js';
+export type { AcquireRequest, LockKindFields, WireQueueSpace } from './acquire-request.js';

@@ -24,7 +24,7 @@ export const MAX_KEEPALIVE_TOKENS = 10_000;
 export const MAX_HELD_TOKENS = 64;
 /** Holders that the response to a traced acquire names. */
 export const MAX_BLOCKERS = 16;
-export const MAX_LOCK_NAMES = 64;
+export const MAX_LOCK_NAMES = 256;
 export const MAX_PERMITS = 1_000_000;
 export const MAX_LOCK_DELAY_MS = 60_000;
 

@@ -33,6 +33,12 @@ export type WireQueueEntry = {
   /** Semaphores only. */
   readonly weight?: number;
   readonly lockDelayMs?: number;
+  /** Timed locks only: the present TTL of a hold; for a waiter or a finished hold, the TTL that it asked for. */
+  readonly ttlMs?: number;
+  /** The `id` of a running timed hold, which is also its own lease. `lease` is the session that acquired it, and may have ended. */
+  readonly holdId?: string;
+  /** The time that a running timed hold has left. Absent in errors and serializable reads, and if the leader did not respond. */
+  readonly remainingMs?: number;
   readonly fencingToken: number;
 };
 

@@ -47,6 +47,7 @@ import { AuthAdministration } from './auth/auth-administration.js';
 import { ANONYMOUS, type Principal } from './auth/principal.js';
 import { attachPlans, attachRollouts } from './rollouts/attach-rollouts.js';
 import { excuseNewcomers } from './rollouts/departed-newcomers.js';
+import { HoldWatches } from './locks/hold-watches.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
 export const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
@@ -117,7 +118,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
 
   // Apply listeners run in this order. A waiter that is woken reads the lease's remaining time and the queue's times.
   const leases = attachLeaseClient(core);
-  const evictions = attachEvictions(core);
+  const lockWatches = attachLockWatches(core);
   const acquisitions = attachLocks(core, leases);
   attachCompactor(core);
   const { watches: rollouts, rollCall } = attachRollouts(core, attachLessor(core));
@@ -145,7 +146,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   });
   const scheduler = schedulerOf(clock);
   const held = new HeldFrames(early, scheduler);
-  const connectionParts = { access, executor, watches, evictions, rollouts, limits: options, scheduler, held };
+  const connectionParts = { access, executor, watches, ...lockWatches, rollouts, limits: options, scheduler, held };
   return {
     node,
     early,
@@ -157,7 +158,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     watchHub,
     waiters: acquisitions.waiters,
     administration: attachAdministration(core, status),
-    browse: new Browse({ node, access, events, clock, locks: acquisitions.view }),
+    browse: new Browse({ node, access, events, clock, leases, locks: acquisitions.view }),
     access,
     slots: new ConnectionSlots(access, clock, identityLimits),
     auth: new AuthAdministration(access, reader, random),
@@ -273,13 +274,18 @@ function attachLocks({ node, access, clock, proposer }: Core, leases: LeaseClien
   };
 }
 
-function attachEvictions({ node, access, clock }: Core): EvictionWatches {
+function attachLockWatches({ node, access, clock }: Core): { evictions: EvictionWatches; holds: HoldWatches } {
+  const holds = new HoldWatches(node.state.reader, () => node.replica.readBarrier());
   const evictions = new EvictionWatches(node.state.reader);
-  node.state.onApply((result) => evictions.applied(result));
+  node.state.onApply((result) => {
+    evictions.applied(result);
+    if (result.leaseChanges.length > 0) holds.applied(result);
+  });
+  node.state.onReplaced(() => void schedulerOf(clock).share(holds.replaced()));
   node.state.onReplaced(() => void schedulerOf(clock).share(evictions.replaced()));
   access.onChange(() => void schedulerOf(clock).share(evictions.accessChanged()));
-  node.awaitCommitsWhile(() => !evictions.isEmpty);
-  return evictions;
+  node.awaitCommitsWhile(() => !evictions.isEmpty || !holds.isEmpty);
+  return { evictions, holds };
 }
 
 function attachCompactor({ node, access, clock, events, proposer, options }: Core): void {

@@ -41,6 +41,8 @@ export const BEHAVIOURS = {
   sources: 8,
   /** Latchkey 0.7: the revision can jump, and the history before the jump stays readable. */
   jumps: 9,
+  /** Also Latchkey 0.7: timed locks, changes of a lease's TTL, and requests for more than 64 locks. */
+  timedLocks: 9,
 } as const;
 
 export type Behaviour = (typeof BEHAVIOURS)[keyof typeof BEHAVIOURS];

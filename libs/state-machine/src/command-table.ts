@@ -15,6 +15,7 @@ import { LEASE_COMMANDS } from './leases/commands.js';
 import { LOCK_COMMANDS } from './locks/commands.js';
 import { ROLLOUT_COMMANDS } from './rollouts/commands.js';
 import { SYNC_COMMANDS } from './sync/commands.js';
+import { FIRST_MAX_LOCK_NAMES } from './locks/command-types.js';
 
 export const COMMANDS: CommandTable<Command['type']> = {
   ...KV_COMMANDS,
@@ -44,6 +45,7 @@ export function versionOfCommand(command: Command): Behaviour {
   if (command.type === 'schemaChecked' && isChangeCommand(command.command)) return versionOfCommand(command.command);
   if (command.type === 'authRole' && command.grants.some(({ permission }) => permission === 'plan'))
     return BEHAVIOURS.plans;
+  if (command.type === 'lockEnter' && command.names.length > FIRST_MAX_LOCK_NAMES) return BEHAVIOURS.timedLocks;
   return COMMANDS[command.type].since;
 }
 

@@ -123,6 +123,16 @@ export type Command =
   /** Clears a checkpoint; must be applied before a renewal of a checkpointed lease is acknowledged. */
   | { readonly type: 'leaseRenew'; readonly leaseId: LeaseId }
   /**
+   * Starts the lease's time again, with a new TTL unless that is null. With `unchangedSince`, the lease must be that of a
+   * timed hold that was not extended after this revision, so that a delayed copy cannot undo a later extension.
+   */
+  | {
+      readonly type: 'leaseRetime';
+      readonly leaseId: LeaseId;
+      readonly ttlMs: number | null;
+      readonly unchangedSince: number | null;
+    }
+  /**
    * Adds the lease to the queue, or reports its existing entry and changes nothing. If `wait` is false and another
    * entry holds the lock, the outcome names that holder and nothing is written, even if this lease is already waiting.
    * `name` is a non-empty byte string, like a `Key`.

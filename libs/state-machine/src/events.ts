@@ -34,6 +34,7 @@ export type QueueGrant = {
 
 export type LeaseChange =
   | { readonly type: 'granted'; readonly leaseId: LeaseId; readonly ttlMs: number }
+  | { readonly type: 'retimed'; readonly leaseId: LeaseId; readonly ttlMs: number }
   | { readonly type: 'ended'; readonly leaseId: LeaseId; readonly reason: 'revoked' | 'expired' }
   | { readonly type: 'checkpointed'; readonly leaseId: LeaseId; readonly remainingTtlMs: number }
   | { readonly type: 'renewed'; readonly leaseId: LeaseId };

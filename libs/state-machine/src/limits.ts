@@ -29,6 +29,8 @@ export const MAX_IDEMPOTENCY_KEYS = 10_000;
 export const MAX_IDEMPOTENCY_OUTCOME_BYTES = 64 * 1024 * 1024;
 export const MAX_IDEMPOTENCY_KEY_LENGTH = 128;
 export const MAX_LEASES = 100_000;
+/** No timed hold starts at this many leases, so that a client can still get the session that it needs to release one. */
+export const MAX_LEASES_FOR_HOLDS = 90_000;
 /** Ids of ended leases that are remembered, so that none of them is granted again; oldest forgotten first. */
 export const MAX_ENDED_LEASES = 16_384;
 export const MIN_LEASE_TTL_MS = 100;

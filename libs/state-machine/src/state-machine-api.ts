@@ -35,6 +35,8 @@ export type LeaseInfo = {
   readonly ttlMs: number;
   /** The remaining TTL at the last `leaseCheckpoint` since the last renewal. Null: the full TTL applies. */
   readonly remainingTtlMs: number | null;
+  /** Set for the lease of a timed hold, which also ends when its lock is taken away. */
+  readonly isHold?: true | undefined;
   readonly keys: readonly Key[];
 };
 
@@ -46,12 +48,23 @@ export type QueueEntryInfo = {
   readonly position: number;
 };
 
+export type FoundEntry = { readonly holding: boolean; readonly record: KeyRecord };
+
 export type QueueKeyDetails = {
   readonly caller: string | undefined;
   readonly terms: LockTerms;
+  /** The lease of its timed hold, once that has started. */
+  readonly holdId: LeaseId | null;
   readonly fencingToken: Revision;
   /** Null while it waits, and for most keys that were granted when they were written. */
   readonly grantedAtMs: number | null;
+};
+
+export type TimedHoldInfo = {
+  readonly names: readonly string[];
+  readonly fencingToken: Revision;
+  /** Of its start or last extension. */
+  readonly revision: Revision;
 };
 
 export type RangeQuery = {
@@ -143,14 +156,11 @@ export interface StateReader {
   /** The number of holders and waiters. O(1). */
   queueLength(space: QueueSpace, name: string): number;
   /** The entry of one lease in a queue, O(1) for holders. */
-  queueEntry(
-    space: QueueSpace,
-    name: string,
-    leaseId: LeaseId,
-    caller?: string,
-  ): { readonly holding: boolean; readonly record: KeyRecord } | null;
+  queueEntry(space: QueueSpace, name: string, leaseId: LeaseId, caller?: string): FoundEntry | null;
   /** Null if the key is not in a queue. */
   queueKeyDetails(key: string): QueueKeyDetails | null;
+  /** Null unless the lease is that of a timed hold. */
+  timedHold(holdId: LeaseId): TimedHoldInfo | null;
   /** Names of the queues that are not empty and begin with `prefix`, in key order. */
   queueNames(space: QueueSpace, prefix: string, page?: NamePage): readonly string[];
 }

@@ -19,6 +19,7 @@ import type {
   PastRangeResult,
   QueueEntryInfo,
   QueueKeyDetails,
+  FoundEntry,
   RangeQuery,
   RangeResult,
   StateReader,
@@ -380,14 +381,13 @@ export class StateMachine implements StateReader {
     return this.#queues.queue(space, name)?.size ?? 0;
   }
 
-  queueEntry(
-    space: QueueSpace,
-    name: string,
-    leaseId: LeaseId,
-    caller?: string,
-  ): { readonly holding: boolean; readonly record: KeyRecord } | null {
+  queueEntry(space: QueueSpace, name: string, leaseId: LeaseId, caller?: string): FoundEntry | null {
     const queued = this.#queues.find({ space, name, leaseId, caller });
     return queued === null ? null : { holding: queued.holding, record: queued.record };
+  }
+
+  timedHold(holdId: LeaseId): ReturnType<StateReader['timedHold']> {
+    return this.#queues.timedHold(holdId);
   }
 
   queueKeyDetails(key: string): QueueKeyDetails | null {

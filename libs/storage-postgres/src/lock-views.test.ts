@@ -1,7 +1,7 @@
 // @module-tag postgres
 import { expect, it, onTestFinished } from 'vitest';
 import { enter, evict, grant, lease } from '../../state-machine/src/test-support/commands.js';
-import { expire, lockEnter, lockLeave } from '../../state-machine/src/test-support/lock-commands.js';
+import { expire, lockEnter, lockLeave, timedEnter } from '../../state-machine/src/test-support/lock-commands.js';
 import { TestMachine } from '../../state-machine/src/test-support/test-machine.js';
 import { AddLockViews1766500000000 } from './migrations/1766500000000-add-lock-views.js';
 import { revertMigrations } from './test-support/older-database.js';
@@ -73,6 +73,16 @@ it('shows the holders, waiters and history of every lock kind in SQL, and their 
       'SELECT lease, length(name), host, pid, version, labels::text, ended FROM latchkey.instances ORDER BY lease',
     ),
   ).toEqual([`${lease(2)} 200 hôte 70000 0.3.0 {"zone": ""} false`, `${lease(3)} 200 hôte 70000 0.3.0 {} true`]);
+
+  machine.run(grant(4), timedEnter('t', 4, 40), timedEnter('t', 2, 20), expire(lease(4)));
+  await database.save(machine.state);
+  expect(await rows(`SELECT state, mode FROM latchkey.lock_requests WHERE name = 't' ORDER BY position`)).toEqual([
+    'held exclusive',
+    'waiting exclusive',
+  ]);
+  expect(await rows(`SELECT ttl_ms, remaining_ttl_ms FROM latchkey.leases WHERE lease = '${lease(40)}'`)).toEqual([
+    '5000',
+  ]);
 
   await revertMigrations(database.url, AddLockViews1766500000000);
   expect(await rows('SELECT fencing_token FROM latchkey.lock_history')).toEqual(['4']);

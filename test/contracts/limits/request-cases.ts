@@ -180,7 +180,7 @@ const LOCKS: readonly LimitCase[] = [
     return acquire(name, { lease, owner }, (client) => client.lock(name).acquire({ owner }));
   }),
   invalid('Lock: `waitMs`', DAY_MS, (waitMs, { name, lease }) => acquire(name, { lease, waitMs })),
-  invalid('Lock: Locks in one', 64, (size, { name, lease }) => {
+  invalid('Lock: Locks in one', 256, (size, { name, lease }) => {
     const names = times(size, (index) => `${name}-${index}`);
     return {
       http: ['POST /v1/locks/-/acquire-all', { lease, names }],

@@ -30,6 +30,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Lock: One listing', 'libs/node-service/src/locks/lock-view', 'are listed as far as they fit'],
   ['Lock: Deadlock search', LOCKS, 'too many steps'],
   ['Lock: Names in a reported cycle', LOCKS, 'the first 15 locks'],
+  ['Lock: Leases at which', 'libs/state-machine/src/locks/timed-holds', 'leave room for sessions'],
   ['Lock: History', LOCKS, 'is bounded per lock'],
   ['Lock: Holders that a traced', 'test/e2e/tracing/spans', 'at most 16'],
   ['Instance: Labels', 'test/e2e/instances/instances', 'refuses wrong labels'],

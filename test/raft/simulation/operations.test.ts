@@ -11,7 +11,7 @@ describe('the simulated workload', () => {
     // It becomes a put, delete, txn or configChange, which the workload has.
     unused.delete('configSet');
     for (let seed = 1; seed <= MAX_SEEDS && unused.size > 0; seed += 1) {
-      const result = await simulate({ seed, seconds: 10, profile: 'calm', including: ['compaction'] });
+      const result = await simulate({ seed, seconds: 10, profile: 'calm', including: ['compaction', 'timedLocks'] });
       if (result.violation !== null) expect.fail(reportOf(result));
       for (const operation of Object.keys(result.checkedOperations)) unused.delete(operation);
     }

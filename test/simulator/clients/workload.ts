@@ -22,6 +22,8 @@ import { Prober } from './prober.js';
 import { SdkClient, type ClientWorld, type SdkClientOptions } from './sdk-client.js';
 import { Watcher } from './watcher.js';
 import { originIn, principalIn } from '../world/node-settings.js';
+import { TimedHoldLaws } from '../invariants/timed-hold-laws.js';
+import { TimedClient } from './timed-client.js';
 
 /** How long a client's call may take. */
 const REQUEST_TIMEOUTS_MS = [1_000, 3_000, 10_000];
@@ -32,6 +34,12 @@ const COMPACT_EVERY_MS = 500;
 const COMPACT_BEHIND_MAX = 200;
 /** One watcher follows all keys, and the other only those of the data clients. */
 const WATCHED_PREFIXES = ['', UNIQUE_VALUES_PREFIX];
+/** The numbers of each one's two processes. */
+const TIMED_CLIENTS = [
+  [800, 801],
+  [802, 803],
+  [804, 805],
+];
 const FIRST_WATCHER = 900;
 const FIRST_PROBER = 1_000;
 const CALM = { loss: 0, late: 0 };
@@ -47,6 +55,7 @@ export class Workload implements ClientBeliefs {
   /** Clients that have not ended yet. */
   runningCount = 0;
   private readonly lockClients: readonly LockClient[];
+  private readonly timedClients: readonly TimedClient[];
   private readonly dataClients: readonly DataClient[];
   private readonly watchers: readonly Watcher[];
   private readonly scenarioClients: readonly ScenarioClient[];
@@ -72,9 +81,16 @@ export class Workload implements ClientBeliefs {
     this.fleet = plan.profile === 'fleet' ? new Fleet(this.context, state, newClient) : null;
     this.group = plan.profile === 'partitions' ? new Group(this.context, newClient) : null;
     this.jobs = plan.profile === 'jobs' || hasOnlyJobs(plan) ? new Jobs(this.context, newClient) : null;
+    const laws = new TimedHoldLaws(
+      (invariant) => (message) => world.violate({ invariant, message }),
+      Math.max(...world.nodes.map(({ time }) => time.rate)),
+    );
+    this.timedClients =
+      plan.faults.timedLocks === undefined ? [] : TIMED_CLIENTS.map((numbers) => this.timedClient(numbers, laws));
     world.onCommitted = (result, reader, term) => {
       this.history.applied(result.revisions);
       state.applied(result);
+      laws.committed(result, reader, world.nowMs);
       this.fleet?.committed(result, reader, term);
       this.group?.committed(result);
       this.jobs?.committed(result);
@@ -108,6 +124,7 @@ export class Workload implements ClientBeliefs {
     for (const client of [
       ...this.dataClients,
       ...this.lockClients,
+      ...this.timedClients,
       ...this.watchers,
       ...this.scenarioClients,
       ...(this.fleet === null ? [] : [this.fleet]),
@@ -138,7 +155,7 @@ export class Workload implements ClientBeliefs {
   }
 
   *locks(): Iterable<LockBelief> {
-    for (const { belief } of this.lockClients) if (belief !== null) yield belief;
+    for (const { belief } of [...this.lockClients, ...this.timedClients]) if (belief !== null) yield belief;
   }
 
   /** Creates a prober that connects only to these nodes, with a short request timeout. */
@@ -166,6 +183,11 @@ export class Workload implements ClientBeliefs {
         this.grantCount += 1;
       },
     });
+  }
+
+  private timedClient(numbers: readonly number[], laws: TimedHoldLaws): TimedClient {
+    const sdks = numbers.map((number) => this.sdkClient(`t${number}`, number));
+    return new TimedClient({ ...this.context, laws, counts: this.checkedOperations }, sdks);
   }
 
   private sdkClient(name: string, number: number, options: Partial<SdkClientOptions> = {}): SdkClient {

@@ -7,7 +7,7 @@ const MIN_DELAY_SHARE = 0.9;
 type Entry = {
   readonly name: string;
   /** Null for a plain lock. */
-  readonly request: LockEnterCommand | null;
+  readonly request: Omit<LockEnterCommand, 'type'> | null;
   isGranted: boolean;
   expiredAtMs: number | null;
 };
@@ -43,7 +43,7 @@ export class LockKinds implements Invariant {
     const name = key.slice('locks/'.length, key.lastIndexOf('/'));
     const requests = decodeEntry(command)
       .flatMap((batch) => batch?.commands ?? [])
-      .filter((each) => each.type === 'lockEnter');
+      .filter((each) => each.type === 'lockEnter' || each.type === 'timedEnter');
     const request =
       requests.find((each) => each.names.includes(name) && queueKey({ ...each, space: 'locks', name }) === key) ?? null;
     this.entries.set(key, { name, request, isGranted: false, expiredAtMs: null });

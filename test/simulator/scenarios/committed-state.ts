@@ -21,7 +21,7 @@ export class CommittedState {
       }
     }
     for (const change of leaseChanges) {
-      if (change.type === 'granted') this.leases.set(change.leaseId, change.ttlMs);
+      if (change.type === 'granted' || change.type === 'retimed') this.leases.set(change.leaseId, change.ttlMs);
       if (change.type === 'ended') this.leases.delete(change.leaseId);
     }
     for (const outcome of outcomes) {

@@ -3,12 +3,24 @@ import { Group, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { Tag } from '../components/tones.js';
 import { InstanceName } from '../instances/instance-name.js';
+import { formatDuration } from '../format.js';
 
 type Props = Pick<QueueEntrySummary, 'owner' | 'lease' | 'instance'> & Partial<QueueEntrySummary>;
 
 /** The instance and the owner are what the client says they are; the identity is authenticated. */
-export function Owner({ owner, lease, instance, identity, mode, weight, delayed }: Props): ReactNode {
+export function Owner({
+  owner,
+  lease,
+  instance,
+  identity,
+  mode,
+  weight,
+  delayed,
+  ttlMs,
+  remainingMs,
+}: Props): ReactNode {
   const text = readable(owner ?? '');
+  const left = remainingMs === undefined ? '' : `${formatDuration(remainingMs)} left of `;
   return (
     <Group gap={6} maw={360}>
       <div>
@@ -22,6 +34,7 @@ export function Owner({ owner, lease, instance, identity, mode, weight, delayed 
       {typeof identity === 'string' && <Tag tone="accent">{identity}</Tag>}
       {mode === 'shared' && <Tag tone="plain">shared</Tag>}
       {mode === 'semaphore' && <Tag tone="plain">{weight === 1 ? '1 permit' : `${weight} permits`}</Tag>}
+      {ttlMs !== undefined && <Tag tone="plain">{`timed, ${left}${formatDuration(ttlMs)}`}</Tag>}
       {delayed === true && <Tag tone="warn">expired, in lock delay</Tag>}
     </Group>
   );

@@ -56,7 +56,9 @@ export function Timeline({ space, queue }: { readonly space: WireQueueSpace; rea
           rows={holds}
           keyOf={({ lease, fencingToken }) => `${lease} ${fencingToken}`}
           columns={{
-            [WORDING[space].holder]: ({ owner, lease, instance }: Hold) => <Owner {...{ owner, lease, instance }} />,
+            [WORDING[space].holder]: ({ owner, lease, instance, ttlMs }: Hold) => (
+              <Owner {...{ owner, lease, instance }} {...(ttlMs !== undefined && { ttlMs })} />
+            ),
             Token: ({ fencingToken }) => fencingToken,
             From: ({ acquiredAtMs }) => formatTime(acquiredAtMs),
             Timeline: ({ acquiredAtMs, endedAtMs, endReason }) => (

@@ -8,6 +8,8 @@ export type LockWaitEvent = {
   /** The name of the lock, or several names for `lockAll`. */
   readonly names: readonly string[];
   readonly mode: LockMode;
+  /** The TTL, for a timed lock. */
+  ttlMs?: number;
   /** A subscriber may set this W3C trace context at the start. It is stored with the queue entry, and given to those that wait for it. */
   traceparent?: string;
   /**
@@ -34,6 +36,8 @@ export type LockHoldEvent = {
   readonly fencingToken: number;
   /** A subscriber may set this at the start. It encloses the function of `run`. */
   around?: Around;
+  /** The time that a timed hold had left. Set at the end. */
+  remainingMs?: number;
   /** The error. Set at the end, if the lock was lost or the client was closed. */
   error?: unknown;
 };

@@ -6,6 +6,7 @@ import {
   type WireQueueSpace,
 } from '@latchkey/contracts';
 import type { KeptLease } from '../session/kept-lease.js';
+import type { HoldAttempts } from './timed/hold-attempts.js';
 
 /** The trace context of a call, and what the cluster says about the holders that it waited for. */
 export type EntryTrace = {
@@ -30,6 +31,8 @@ export type EntryRequest = {
   readonly owner?: unknown;
   readonly value?: Uint8Array;
   readonly trace?: EntryTrace | undefined;
+  /** Set for a timed lock. */
+  readonly attempts?: HoldAttempts;
   /**
    * If set, the caller gets a queue entry of its own. Otherwise callers use the session's single entry, one at a time.
    */
@@ -61,7 +64,8 @@ export function acquireRequest(
   };
   const traceparent = request.trace?.traceparent;
   if (traceparent !== undefined) Object.assign(wire, { traceparent });
-  return kind === undefined ? wire : Object.assign(wire, kind);
+  if (kind === undefined) return wire;
+  return Object.assign(wire, kind, request.attempts && { holdId: request.attempts.id });
 }
 
 export function releaseRequest({ space, name, kind }: EntryTarget, { id: lease }: KeptLease): ClientRequest {

@@ -8,13 +8,16 @@ import type { RequestPort } from '../requests/request-port.js';
 import type { SessionKeeper } from '../session/session-keeper.js';
 import { appendBlockers, lastBlockers, type SeenBlocker } from './blocker-list.js';
 import { namesOf, type EntryRequest, type EntryTrace } from './entry-request.js';
-import type { HeldEntry } from './held-entry.js';
+import { HeldEntry } from './held-entry.js';
+import type { HoldState } from './timed/hold-state.js';
 
 /** How long no trace context is sent after a node before 0.3 has refused one. */
 const REFUSAL_MS = 60_000;
 /** How long the end of a failed wait is held back for a node to name the holders. The caller does not wait for it. */
 const LATE_BLOCKERS_MS = 1_000;
 const NONE: readonly Blocker[] = [];
+
+type Hold = HeldEntry | HoldState;
 
 type Parts = {
   readonly clock: Clock;
@@ -61,10 +64,14 @@ export class LockDiagnostics {
     return LOCK_WAIT.hasSubscribers || LOCK_HOLD.hasSubscribers;
   }
 
-  async observe(request: EntryRequest, acquire: (traced: EntryRequest) => Promise<HeldEntry>): Promise<HeldEntry> {
+  async observe<Held extends Hold>(
+    request: EntryRequest,
+    acquire: (traced: EntryRequest) => Promise<Held>,
+  ): Promise<Held> {
     const wait: LockWaitEvent = { names: namesOf(request), mode: request.kind?.mode ?? 'exclusive', waitedFor: NONE };
+    const { name, signal, kind } = request;
+    if (kind?.ttlMs !== undefined) wait.ttlMs = kind.ttlMs;
     LOCK_WAIT.start(wait);
-    const { space, name, waitMs, signal, owner, kind } = request;
     const local = kind === undefined ? this.#join(name) : null;
     const isBehind = local !== null && local.userCount > 1 && signal?.aborted !== true;
     const startMs = this.parts.clock.nowMs();
@@ -72,7 +79,7 @@ export class LockDiagnostics {
     this.#open.add(call);
     const trace = this.#traceOf(call);
     try {
-      const entry = await acquire({ space, name, waitMs, signal, owner, kind, trace });
+      const entry = await acquire({ ...request, trace });
       wait.fencingToken = entry.fencingToken;
       this.#addFromLocal(call);
       // After a close, nothing would end the hold.
@@ -186,9 +193,10 @@ export class LockDiagnostics {
     }
   }
 
-  #hold(entry: HeldEntry, wait: LockWaitEvent, local: LocalLock | null): void {
+  #hold(entry: Hold, wait: LockWaitEvent, local: LocalLock | null): void {
     const { clock, instance } = this.parts;
-    const { fencingToken, lease, name } = entry.parts;
+    const { fencingToken, lease, name } =
+      entry instanceof HeldEntry ? entry.parts : { fencingToken: entry.fencingToken, lease: entry, name: entry.name };
     const holder = { lease: lease.id, fencingToken, instance, traceparent: wait.traceparent ?? null };
     if (local !== null) local.holder = holder;
     const hold: LockHoldEvent = { wait, fencingToken };
@@ -201,6 +209,7 @@ export class LockDiagnostics {
         this.#leave(name, local);
       }
       if (loss !== null) hold.error = loss;
+      if ('remainingAtEndMs' in entry) hold.remainingMs = entry.remainingAtEndMs;
       LOCK_HOLD.end(hold);
     });
   }

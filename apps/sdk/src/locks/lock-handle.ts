@@ -62,11 +62,9 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
 
   /** Acquires the lock if it is free now, and otherwise returns null. */
   async tryAcquire(options?: Omit<AcquireOptions, 'waitMs'> & Omit<Options, 'waitMs'>): Promise<Lock | null> {
-    const given: object = this.#check(options ?? {});
-    if (Object.hasOwn(given, 'waitMs'))
-      warnOnce('LATCHKEY_UNKNOWN_OPTION', 'tryAcquire() ignores "waitMs"; use acquire() to wait');
+    const immediate = withoutWait(this.#check(options ?? {}));
     try {
-      const entry = this.#obtain({ ...given, waitMs: 0 });
+      const entry = this.#obtain(immediate);
       return new Lock(this.name, entry instanceof Promise ? await entry : entry);
     } catch (error) {
       if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) return null;
@@ -109,6 +107,15 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
   }
 
   /**
+   * Takes the lock from its present holders, of any kind, as `latchkey unlock` does. Their processes are told, but not stopped.
+   * @returns false if it had none
+   * @throws PermissionDeniedError without `write` on the lock
+   */
+  async forceRelease(): Promise<boolean> {
+    return (await this.requests.call({ op: 'forceRelease', space: 'locks', name: this.name })).released;
+  }
+
+  /**
    * Obtains the lock's entry. A re-entered hold is returned synchronously, because the outer call could release it
    * during an `await`.
    */
@@ -141,13 +148,29 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
 
   #request(options: SemaphoreAcquireOptions): EntryRequest {
     const isSemaphore = this.spec.kind?.mode === 'semaphore';
-    const { waitMs, signal, weight = 1 } = options;
-    const owner = options.owner === undefined ? undefined : plainJson(options.owner);
+    const { weight = 1 } = options;
     const kind =
       this.spec.kind &&
       Object.assign({ caller: this.queues.newCaller() }, this.spec.kind, isSemaphore ? { weight } : null);
-    return { space: 'locks', name: this.name, waitMs, signal, owner, kind };
+    return entryRequest(this.name, options, kind);
   }
+}
+
+/** The options of `tryAcquire`. */
+export function withoutWait(given: AcquireOptions): AcquireOptions {
+  if (Object.hasOwn(given, 'waitMs'))
+    warnOnce('LATCHKEY_UNKNOWN_OPTION', 'tryAcquire() ignores "waitMs"; use acquire() to wait');
+  return { ...given, waitMs: 0 };
+}
+
+/** The compiler demands that every option is passed on. */
+export function entryRequest(
+  name: string,
+  options: AcquireOptions,
+  kind: LockKindFields | undefined,
+): EntryRequest & Record<keyof AcquireOptions, unknown> {
+  const { waitMs, signal, owner } = options;
+  return { space: 'locks', name, waitMs, signal, owner: owner === undefined ? undefined : plainJson(owner), kind };
 }
 
 /** Converts an owner to plain JSON data, so that a Date becomes text, for example. */

@@ -23,11 +23,12 @@ export function lockHeldError(request: EntryRequest, { code, details }: Refusal,
 
 function describeHolder(holder: Partial<WireQueueEntry> | null, { ownLease, abandoned }: OwnLeases): string {
   if (holder === null) return 'another caller';
-  const { owner = null, instance = null, lease, fencingToken } = holder;
+  const { owner = null, instance = null, lease, fencingToken, holdId, ttlMs } = holder;
   // Quoted, because another client chose this text and it may end up in a log.
   const where =
     instance === null ? '' : `, instance ${JSON.stringify(`${instance.name}@${instance.host}[${instance.pid}]`)}`;
-  const facts = `lease ${lease}, fencing token ${fencingToken}${where}`;
+  const under = holdId === undefined ? `lease ${lease}` : `a timed hold with a TTL of ${ttlMs} ms`;
+  const facts = `${under}, fencing token ${fencingToken}${where}`;
   const caller = abandoned.has(lease ?? '')
     ? 'a session that this client has lost'
     : lease === ownLease

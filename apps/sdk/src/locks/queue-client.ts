@@ -17,6 +17,7 @@ import { LockDiagnostics } from './lock-diagnostics.js';
 import { lockHeldError } from './lock-held.js';
 import { CLEAN_REFUSALS, isFromOldNode, isGoneAnyway, UnsettledEntry } from './queue-failures.js';
 import { warnOfSelfWait } from './self-wait-warning.js';
+import { nextSession } from './next-session.js';
 
 /** How long after `waitMs` the client still waits for the node's response. */
 export const WAIT_ANSWER_GRACE_MS = 1_000;
@@ -137,16 +138,19 @@ export class QueueClient {
     this.waitingCount += 1;
     let guard = NO_GUARD;
     let leavesMutex = true;
+    /** The session under which a timed lock was granted, while its hold has not started. */
+    let grantedUnder: KeptLease | null = null;
     try {
       if (request.kind === undefined)
         guard =
           this.parts.mutexes.tryEnter(`${request.space}/${request.name}`) ??
           (await this.#takeMutex(request, { waitUntilMs, deadlineMs }));
       for (;;) {
-        const lease = this.parts.sessions.live ?? (await this.#nextSession(request, deadlineMs));
+        const lease = this.parts.sessions.live ?? (await nextSession(this.parts, request, deadlineMs));
         const outcome = await this.#askOnce({ request, lease, waitUntilMs, deadlineMs, guard });
         // A waiter whose session ended, or whose entry was removed, has lost only its position. It queues again.
-        if (outcome === 'askAgain') {
+        if (typeof outcome === 'string') {
+          if (outcome === 'startHold') grantedUnder = lease;
           this.#leaveLostSession(request, lease);
           continue;
         }
@@ -159,6 +163,7 @@ export class QueueClient {
         void this.#leaveQueue(request, error.lease, guard);
         throw error.reason;
       }
+      if (grantedUnder !== null) void this.#leaveQueue(request, grantedUnder, guard);
       throw error;
     } finally {
       this.waitingCount -= 1;
@@ -203,35 +208,15 @@ export class QueueClient {
     return { lease: lease.id, instance: this.parts.instance, owner, mode: 'exclusive', fencingToken };
   }
 
-  async #nextSession(request: EntryRequest, deadlineMs: number): Promise<KeptLease> {
-    const { signal } = request;
-    if (deadlineMs === Number.POSITIVE_INFINITY) return this.parts.sessions.whenReady(signal);
-    signal?.throwIfAborted();
-    const gaveUp = new AbortController();
-    const timer = this.parts.clock.setTimer(Math.max(0, deadlineMs - this.parts.clock.nowMs()), () =>
-      gaveUp.abort(
-        new UnavailableError(`${request.name}: timed out waiting for a session (${this.parts.whyUnanswered()})`),
-      ),
-    );
-    // Not `AbortSignal.any`: in Node 20, a long-lived signal leaks memory for each signal derived from it.
-    const onAbort = (): void => gaveUp.abort(signal?.reason);
-    listenForAbort(signal, onAbort);
-    try {
-      return await this.parts.sessions.whenReady(gaveUp.signal);
-    } finally {
-      timer.cancel();
-      stopListening(signal, onAbort);
-    }
-  }
-
   async #askOnce(
     attempt: Deadlines & { readonly request: EntryRequest; readonly lease: KeptLease; readonly guard: MutexGuard },
-  ): Promise<HeldEntry | 'askAgain'> {
+  ): Promise<HeldEntry | 'askAgain' | 'startHold'> {
     const { request, lease, waitUntilMs, deadlineMs, guard } = attempt;
-    const { signal } = request;
+    const { signal, attempts } = request;
     const wire = (nowMs: number): ClientRequest & { op: 'acquire' } =>
       acquireRequest(request, lease, waitUntilMs - nowMs);
     signal?.throwIfAborted();
+    attempts?.begin();
     const call = this.parts.requests.submit(wire(this.parts.clock.nowMs()), {
       session: lease.id,
       deadlineMs,
@@ -241,12 +226,16 @@ export class QueueClient {
     listenForAbort(signal, call.cancel);
     try {
       if (signal?.aborted === true) call.cancel();
-      const { fencingToken, waitedFor } = await call.result;
+      const grant = await call.result;
+      const { fencingToken, waitedFor } = grant;
       request.trace?.granted(waitedFor);
+      if (attempts !== undefined)
+        return attempts.granted(grant) ? attempts.entry(request, lease, fencingToken) : 'startHold';
       // The grant arrived too late to be relied on.
       if (!lease.isLive || this.evictions.isEvicted(lease, fencingToken)) return 'askAgain';
       return this.#hold(request, lease, { fencingToken, guard });
     } catch (error) {
+      if (attempts?.failed(error) === 'retry') return 'startHold';
       if (request.trace?.failed(error) === true) {
         // An earlier attempt may have reached a newer node.
         if (signal?.aborted === true) throw new UnsettledEntry(lease, signal.reason);

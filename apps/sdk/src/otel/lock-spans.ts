@@ -5,6 +5,7 @@ import type { LockHoldEvent, LockWaitEvent } from '../diagnostics/events.js';
 import type { Meters } from './meters.js';
 import { context, isSpanContextValid, trace } from './peer.js';
 import { endSpan, errorType } from './spans.js';
+import { hasCode } from '../errors/latchkey-error.js';
 
 const WAIT_OUTCOMES: Readonly<Record<string, string>> = {
   LOCK_HELD: 'held',
@@ -41,6 +42,7 @@ export function followLocks(tracer: Tracer, meters: Meters): readonly (() => voi
     const startMs = performance.now();
     return () => {
       const outcome = outcomeOfHold(hold);
+      if (hold.remainingMs !== undefined) span.setAttribute('latchkey.lock.remaining_ms', hold.remainingMs);
       meters.held(performance.now() - startMs, hold.wait.mode, outcome);
       if (outcome === 'lost') meters.lost(hold.wait.mode, errorType(hold.error));
       endSpan(span.setAttribute('latchkey.lock.outcome', outcome), outcome === 'lost' ? hold : NO_ERROR);
@@ -49,9 +51,10 @@ export function followLocks(tracer: Tracer, meters: Meters): readonly (() => voi
   return [stopWaits, stopHolds];
 }
 
-function lockAttributes({ names, mode }: LockWaitEvent): Attributes {
+function lockAttributes({ names, mode, ttlMs }: LockWaitEvent): Attributes {
   const attributes: Attributes = { 'latchkey.lock.name': names[0], 'latchkey.lock.mode': mode };
   if (names.length > 1) attributes['latchkey.lock.names'] = [...names];
+  if (ttlMs !== undefined) attributes['latchkey.lock.ttl_ms'] = ttlMs;
   return attributes;
 }
 
@@ -65,6 +68,8 @@ function outcomeOfWait(wait: LockWaitEvent): string {
 
 function outcomeOfHold(hold: LockHoldEvent): string {
   if (!('error' in hold)) return 'released';
+  // A timed hold is meant to be released by another process, and the client cannot tell that from a forced release.
+  if (hasCode(hold.error, 'LOCK_NOT_HELD') && hold.error.details['reason'] === 'ended') return 'ended_elsewhere';
   return errorType(hold.error) === 'CLIENT_CLOSED' ? 'closed' : 'lost';
 }
 

@@ -36,7 +36,7 @@ export function decideOnRefusal(pending: PendingRequest, body: ErrorBody): Answe
       if (throttleDelayMs(body) !== null) return pending.request.op === 'watch' ? 'fail' : 'retry';
       // Too many watches or leases: one has to end first, and a request that waited for that would hold up the window
       // for all others. Only a session's full window of writes clears by itself.
-      return isWrite(pending) ? 'retry' : 'fail';
+      return isWrite(pending) && body.details['limit'] !== 'leases' ? 'retry' : 'fail';
     case 'OUTCOME_UNKNOWN':
       return pending.kind === 'connection' || body.retry === 'never' ? 'fail' : 'retry';
     case 'INTERNAL':

@@ -5,13 +5,15 @@ import { OPERATIONS, type ClientRequest, type OperationKind } from '@latchkey/co
  * that the node is alive. No session remembers its outcome.
  */
 export function isOutsideWindow({ op }: ClientRequest): boolean {
+  // An application may release or extend more timed holds at once than a node accepts on one connection.
+  if (op === 'holdRelease' || op === 'leaseRetime') return false;
   return op === 'status' || OPERATIONS[op].kind === 'idempotentWrite';
 }
 
 /** Whether the request may use the reserve, because it is needed to end an overload, or frees something on a node. */
 export function mayUseReserve(request: ClientRequest): boolean {
   const { op } = request;
-  return op === 'release' || op === 'cancel' || op === 'unwatch' || isOutsideWindow(request);
+  return op === 'release' || op === 'holdRelease' || op === 'cancel' || op === 'unwatch' || isOutsideWindow(request);
 }
 
 /**

@@ -18,13 +18,17 @@ export type LeaseGranterParts = {
 export class LeaseGranter {
   readonly abandoned: AbandonedLeases;
   readonly #leases = new Map<string, KeptLease>();
-  readonly #suspends: SuspendDetector;
+  readonly suspends: SuspendDetector;
+  onSuspend: () => void = () => undefined;
   #closed = false;
 
   constructor(private readonly parts: LeaseGranterParts) {
     parts.heartbeat.onGone = (leaseId, reason) => this.gone(leaseId, reason);
     this.abandoned = new AbandonedLeases(parts.requests, parts.clock);
-    this.#suspends = new SuspendDetector(parts.clock, () => this.reconfirm());
+    this.suspends = new SuspendDetector(parts.clock, () => {
+      this.reconfirm();
+      this.onSuspend();
+    });
   }
 
   /**
@@ -38,7 +42,7 @@ export class LeaseGranter {
     inJeopardy: (lease: KeptLease) => void,
     requested?: (leaseId: string) => void,
   ): Promise<KeptLease> {
-    this.#suspends.start();
+    this.suspends.start();
     for (;;) {
       const id = this.parts.newLeaseId();
       const grantedAtMs = this.parts.clock.nowMs();
@@ -55,7 +59,7 @@ export class LeaseGranter {
         grantedAtMs,
         renewals,
         clock,
-        suspends: this.#suspends,
+        suspends: this.suspends,
         inJeopardy,
       });
       // The response took longer than the lease can be trusted, for example because no node was reachable.
@@ -90,7 +94,7 @@ export class LeaseGranter {
   /** Stops keeping any lease alive. */
   close(): void {
     this.#closed = true;
-    this.#suspends.stop();
+    this.suspends.stop();
     this.abandoned.close();
     for (const lease of this.live) lease.end();
     this.#leases.clear();

@@ -49,6 +49,7 @@ export const namesFunction: Evident = (place, value) => place === 'names' && typ
 export const FILE: string = join(tmpdir(), `latchkey-${crypto.randomUUID()}.json`);
 const RANGE = { prefix: 'a/' };
 export const SCHEDULE = '0 3 * * *';
+const TIMED = { ttlMs: 60_000 };
 export const LOCK = { reentrant: true, lockDelayMs: 100, deadlockTimeoutMs: 1 };
 const ACQUIRE = { waitMs: 1, signal, owner: ANY_JSON };
 const CONSISTENCY = { consistency: 'serializable' } as const;
@@ -124,6 +125,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
       rwLock: { args: ['a', {}], options: LOCK },
       semaphore: { args: ['a', { permits: 2 }], options: { ...LOCK, permits: 2 }, needs: ['permits'] },
       lockAll: { args: [['a', 'b'], {}], options: LOCK },
+      timedLock: { args: [['a', 'b'], TIMED], options: TIMED, needs: ['ttlMs'] },
       locks: { args: ['a'], alsoTakes: optionalFirst },
       listLocks: { args: ['a', {}], options: CONSISTENCY, enums, alsoTakes: optionalFirst },
       election: { args: ['a'], alsoTakes: numberAsKey },
@@ -144,6 +146,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
       rwLock: (lock) => lock.read(),
       semaphore: acquire,
       lockAll: acquire,
+      timedLock: async (lock) => (await lock.acquire()).release(),
       election: (election) => election.leader(),
     },
   ),
@@ -152,6 +155,15 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     tryAcquire: { args: [{}], options: { signal, owner: ANY_JSON, weight: 1 } },
     run: { args: [work, {}], options: { ...ACQUIRE, weight: 1 } },
     inspect: { args: [{}], options: CONSISTENCY, enums },
+  }),
+  TimedLockHandle: subject((client) => client.timedLock(unique(), TIMED), {
+    acquire: { args: [{}], options: ACQUIRE },
+    tryAcquire: { args: [{}], options: { signal, owner: ANY_JSON } },
+    run: { args: [work, {}], options: ACQUIRE },
+    resume: { args: ['a'] },
+  }),
+  TimedHold: subject((client) => client.timedLock(unique(), TIMED).acquire(), {
+    extend: { args: [{}], options: TIMED },
   }),
   ReadWriteLock: subject((client) => client.rwLock(unique()), {
     read: { args: [{}], options: ACQUIRE },

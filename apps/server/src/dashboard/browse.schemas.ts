@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { fencingToken, instance, leaseId } from '../docs/shared-schemas.js';
+import { fencingToken, instance, leaseId, TIMED_FIELDS } from '../docs/shared-schemas.js';
 
 const pageOf = <Item extends z.ZodType>(item: Item): z.ZodObject<{ total: z.ZodInt; items: z.ZodArray<Item> }> =>
   z.object({ total: z.int().describe('The matches that the caller may read.'), items: z.array(item) });
@@ -19,6 +19,7 @@ export const QueueEntrySummary = z.object({
   fencingToken,
   elapsedMs: z.int().describe('How long it has held or waited.'),
   delayed: z.boolean().describe('The lease has expired, and the entry serves its lock delay.'),
+  ...TIMED_FIELDS,
 });
 export const QueueSummary = z.object({
   name: z.string(),
@@ -33,6 +34,7 @@ export const HoldSummary = z.object({
   instance,
   owner,
   fencingToken,
+  ttlMs: TIMED_FIELDS.ttlMs,
   acquiredAtMs: z.number(),
   endedAtMs: z.number(),
   endReason: z.enum(['released', 'forced', 'expired', 'revoked']),

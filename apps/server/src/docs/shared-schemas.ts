@@ -54,3 +54,8 @@ export const ApiError = z.object({
     .describe('safe: not executed. onlyIfIdempotent: may have been executed. never: would fail again.'),
   details: z.record(z.string(), z.unknown()).describe('Depends on the code: `field`, `holder`, `currentRevision`, …'),
 });
+export const TIMED_FIELDS = {
+  ttlMs: z.int().optional().describe('Set for a timed lock.'),
+  holdId: leaseId.optional().describe('The lease of a running timed hold. `lease` is the session that acquired it.'),
+  remainingMs: z.int().optional().describe('The time that a running timed hold has left.'),
+};

@@ -6,7 +6,7 @@ import { ApiRoute } from '../docs/api-route.js';
 import type { ApiRequests } from '../transport/api-requests.js';
 import { IdempotencyKey, IdParam, Requests } from '../transport/http/parameters.js';
 import { EMPTY_AS_OBJECT, JsonBody } from '../transport/http/route-parameters.js';
-import { GrantLeaseBody, KeepAliveBody } from './leases.dto.js';
+import { GrantLeaseBody, KeepAliveBody, LeaseTtlBody } from './leases.dto.js';
 
 @ApiTags('Leases')
 @Controller('v1/leases')
@@ -53,6 +53,23 @@ export class LeasesController {
     @JsonBody(EMPTY_AS_OBJECT) { holding }: KeepAliveBody,
   ): Promise<ResultOf<'leaseKeepAlive'>> {
     return requests.execute('leaseKeepAlive', { id, holding: holding ?? undefined });
+  }
+
+  @Put(':id/ttl')
+  @ApiRoute({
+    id: 'setLeaseTtl',
+    summary: 'Renew a lease with another TTL',
+    description: 'The TTL may be shorter than before. Needs cluster version 9.',
+    response: 'Lease',
+    errors: ['LEASE_NOT_FOUND'],
+  })
+  setTtl(
+    @Requests() requests: ApiRequests,
+    @IdParam() id: string,
+    @JsonBody() { ttlMs }: LeaseTtlBody,
+    @IdempotencyKey() idempotencyKey?: string,
+  ): Promise<ResultOf<'leaseRetime'>> {
+    return requests.execute('leaseRetime', { id, ttlMs }, { idempotencyKey });
   }
 
   @Delete(':id')

@@ -15,6 +15,11 @@ export class GrantLeaseBody {
   @OptionalField() @IsLeaseId('Default: chosen by the node.') id?: string;
 }
 
+export class LeaseTtlBody {
+  @IsDurationMs(MIN_LEASE_TTL_MS, MAX_LEASE_TTL_MS, 'Counts from now, and from each later renewal.')
+  ttlMs!: number;
+}
+
 export class KeepAliveBody {
   @OptionalField()
   @IsFencingTokens('Fencing tokens of the locks and leaderships that the caller believes it holds.')

@@ -8,13 +8,16 @@ export const WAITING_ROUTE = {
   errors: ['LEASE_NOT_FOUND', 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'LOCK_NOT_HELD', 'QUOTA_EXCEEDED'],
 } as const;
 
-/** Fields that are null count as absent. */
+/** The fields that no body has. The route for several locks adds `otherNames`. */
+type WireOnly = 'otherNames' | 'traceparent' | 'value' | 'ttlMs' | 'holdId';
+
+/** Fields that are null count as absent. The compiler demands every field of the body, and of the request. */
 export function acquireRequest(name: string, body: AcquireLockBody): RequestFields<'acquire'> {
   const permits = body.permits ?? undefined;
   // `permits` implies a semaphore. An explicit `exclusive` is the plain lock, which every cluster version has.
   const mode = body.mode ?? (permits === undefined ? 'exclusive' : 'semaphore');
   return {
-    space: 'locks',
+    space: 'locks' as const,
     name,
     lease: body.lease,
     waitMs: body.waitMs ?? 0,
@@ -26,5 +29,5 @@ export function acquireRequest(name: string, body: AcquireLockBody): RequestFiel
     mode: mode === 'exclusive' ? undefined : mode,
     permits,
     weight: body.weight ?? undefined,
-  };
+  } satisfies Record<keyof AcquireLockBody | Exclude<keyof RequestFields<'acquire'>, WireOnly>, unknown>;
 }

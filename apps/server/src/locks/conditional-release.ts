@@ -86,8 +86,9 @@ async function formerHolder(
     if (entry === undefined || entry.lease === null) return undefined;
     const { record } = await requests.execute('get', { key: entry.key });
     if (record?.createRevision === fencingToken) return undefined;
-    const [, caller] = entry.key.slice(range.prefix.length).split('.');
-    return { lease: entry.lease, fencingToken, ...(caller === undefined ? {} : { caller }) };
+    const [lease = '', caller] = entry.key.slice(range.prefix.length).split('.');
+    // The key of a timed hold is attached to another lease than it names.
+    return caller === undefined ? { lease: entry.lease, fencingToken } : { lease, fencingToken, caller };
   } catch (error) {
     if (error instanceof WireError && ['COMPACTED', 'FUTURE_REVISION'].includes(error.body.code)) return undefined;
     throw error;

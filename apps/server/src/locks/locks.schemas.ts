@@ -8,6 +8,7 @@ import {
   more,
   remainingMs,
   revision,
+  TIMED_FIELDS,
   WAITING_FIELDS,
 } from '../docs/shared-schemas.js';
 
@@ -20,6 +21,7 @@ const QueueEntry = z.object({
   caller: z.string().optional(),
   weight: z.int().optional(),
   lockDelayMs: z.int().optional(),
+  ...TIMED_FIELDS,
   fencingToken,
 });
 

@@ -1,6 +1,6 @@
 import type { InstanceInfo } from '../instance.js';
 import { MAX_KEEPALIVE_TOKENS, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
-import { checkFencingTokens, checkInteger, checkLeaseId } from '../validation/field-checks.js';
+import { checkFencingTokens, checkInteger, checkLeaseId, checkPositive } from '../validation/field-checks.js';
 import { idempotentWrite, optional, read, type NoFields } from './operation.js';
 
 const TTLS_MS = { min: MIN_LEASE_TTL_MS, max: MAX_LEASE_TTL_MS };
@@ -32,6 +32,15 @@ export const LEASE_OPERATIONS = {
   >({
     id: checkLeaseId,
     holding: optional((value, field) => checkFencingTokens(value, field, MAX_KEEPALIVE_TOKENS)),
+  }),
+  /**
+   * Renews a lease through the log, and changes its TTL if one is given. With `unchangedSince`, the lease must be that of a timed
+   * hold, and an extension after that revision causes REVISION_MISMATCH. Needs cluster version 9.
+   */
+  leaseRetime: idempotentWrite<OfLease & { readonly ttlMs?: number; readonly unchangedSince?: number }, LeaseResult>({
+    id: checkLeaseId,
+    ttlMs: optional((value, field) => checkInteger(value, field, TTLS_MS)),
+    unchangedSince: optional(checkPositive),
   }),
   leaseInfo: read<OfLease, LeaseResult & WithInstance & { readonly keys: readonly string[] }>({ id: checkLeaseId }),
   leaseList: read<NoFields, { readonly leases: readonly (OfLease & WithInstance & { readonly ttlMs: number })[] }>({}),

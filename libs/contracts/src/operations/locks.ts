@@ -1,28 +1,14 @@
 import type { InstanceInfo } from '../instance.js';
 import { MAX_QUEUE_NAME_BYTES } from '../limits.js';
-import type { Consistency, LockMode, WireLock, WireQueueEntry } from '../records.js';
+import type { Consistency, WireLock, WireQueueEntry } from '../records.js';
 import { checkConsistency } from '../validation/check-kv.js';
 import { checkAcquire, checkRelease, checkSpace } from '../validation/check-locks.js';
 import { checkLeaseId, checkPositive, checkQueueName, checkText } from '../validation/field-checks.js';
-import { leaseWrite, onConnection, optional, read, sessionWrite, type NoFields } from './operation.js';
+import { idempotentWrite, leaseWrite, onConnection, optional, read, sessionWrite, type NoFields } from './operation.js';
+import type { AcquireRequest, WireQueueSpace } from '../acquire-request.js';
+import type { LeaseResult } from './leases.js';
 
-export type WireQueueSpace = 'locks' | 'elections';
 type InQueue = { readonly space: WireQueueSpace; readonly name: string };
-
-/** Fields of `acquire` that need cluster version 5. With any of them, the queue entry belongs to one caller of the lease. */
-export type LockKindFields = {
-  readonly mode?: LockMode;
-  /** Tells several holders under one lease apart. Default: `0`. */
-  readonly caller?: string;
-  /** Required for a semaphore. */
-  readonly permits?: number;
-  readonly weight?: number;
-  /** Further exclusive locks, granted together with `name` or not at all. */
-  readonly otherNames?: readonly string[];
-  readonly lockDelayMs?: number;
-  /** Fencing tokens of the lease's locks that the caller keeps while it waits. Used to detect deadlocks. */
-  readonly holding?: readonly number[];
-};
 
 /** One period in which a lock was held. Times are the leader's wall clock, in ms since 1970. */
 export type LockHold = WireQueueEntry & {
@@ -46,21 +32,6 @@ export type WireBlocker = Blocker & { readonly endedAgoMs: number };
 /** In the order in which their holds ended; current holders come last. */
 type WaitedFor = { readonly waitedFor?: readonly WireBlocker[] };
 
-export type AcquireRequest = LockKindFields & {
-  readonly space: WireQueueSpace;
-  readonly name: string;
-  readonly lease: string;
-  /** 0 = do not wait: LOCK_HELD with `details.holder`. Absent = wait as long as the lease lives and the request is not cancelled. */
-  readonly waitMs?: number;
-  /** The queue entry outlasts a time-out or cancellation, until it is released or its lease ends. Nodes before 0.4 refuse it. */
-  readonly stayQueued?: boolean;
-  /** Locks: any JSON, shown to whoever inspects the lock. */
-  readonly owner?: unknown;
-  /** Locks: a W3C trace context, stored with the queue entry. It also asks for `waitedFor`. Nodes before 0.3 refuse it. */
-  readonly traceparent?: string;
-  /** Elections: the proclaimed value. */
-  readonly value?: Uint8Array;
-};
 /** `remainingMs`: of the lease, as its leader knows at the grant. */
 export type AcquireResult = { readonly revision: number; readonly fencingToken: number; readonly remainingMs: number };
 
@@ -69,8 +40,9 @@ export const LOCK_OPERATIONS = {
   /**
    * Answered when granted, refused, timed out or cancelled. Repeating it for the same lease finds the same queue entry.
    * `waitedFor` is also in the details of LOCK_HELD, LOCK_WAIT_TIMEOUT and CANCELLED.
+   * A timed lock that had to wait is granted without `holdId`, and still depends on `lease`. Repeating the request starts its hold.
    */
-  acquire: leaseWrite<AcquireRequest, AcquireResult & WaitedFor>(checkAcquire),
+  acquire: leaseWrite<AcquireRequest, AcquireResult & WaitedFor & { readonly holdId?: string }>(checkAcquire),
   release: leaseWrite<InQueue & { readonly lease: string; readonly caller?: string }, { readonly revision: number }>(
     checkRelease,
   ),
@@ -101,6 +73,20 @@ export const LOCK_OPERATIONS = {
   lockHistory: read<{ readonly name: string }, { readonly name: string; readonly holds: readonly LockHold[] }>({
     name: checkQueueName,
   }),
+  /** `revision`: of the timed hold's start or last extension. LEASE_NOT_FOUND if it has ended. */
+  holdInfo: read<
+    { readonly id: string },
+    LeaseResult & { readonly names: readonly string[]; readonly fencingToken: number }
+  >({ id: checkLeaseId }),
+  /** Ends a timed hold, or keeps one with this id from starting. */
+  holdRelease: idempotentWrite<{ readonly id: string }, { readonly revision: number; readonly released: boolean }>({
+    id: checkLeaseId,
+  }),
+  /**
+   * Opens a watch under the request's id, replacing the connection's previous one of this timed hold. It gets `progress` for each
+   * extension, and ends with LEASE_NOT_FOUND when the hold does. `revision` is as in `holdInfo`.
+   */
+  watchHold: onConnection<{ readonly id: string }, { readonly revision: number }>({ id: checkLeaseId }),
   /** Ends a waiting `acquire` of this connection by its request id; that request answers CANCELLED, or its grant if that came first. */
   cancel: onConnection<{ readonly request: number }, NoFields>({ request: checkPositive }),
   /**

@@ -1,5 +1,6 @@
 import {
   MAX_HELD_TOKENS,
+  MAX_LEASE_TTL_MS,
   MAX_LOCK_DELAY_MS,
   MAX_LOCK_NAMES,
   MAX_PERMITS,
@@ -21,26 +22,38 @@ import {
 } from './field-checks.js';
 import { refuse } from './invalid-request.js';
 import type { RequestLimits } from './request-limits.js';
+import type { AcquireRequest, LockKindFields } from '../acquire-request.js';
 
-const LOCK_KIND_FIELDS = ['mode', 'caller', 'permits', 'weight', 'otherNames', 'lockDelayMs', 'holding'];
 export const LOCK_MODES = ['exclusive', 'shared', 'semaphore'];
 
 const PERMITS = { min: 1, max: MAX_PERMITS };
 const DELAYS = { min: MIN_LEASE_TTL_MS, max: MAX_LOCK_DELAY_MS };
 const WAITS = { min: 0, max: MAX_WAIT_MS };
 const SPACES = ['locks', 'elections'];
-const ACQUIRE_FIELDS = new Set([
-  'op',
-  'space',
-  'name',
-  'lease',
-  'waitMs',
-  'stayQueued',
-  'owner',
-  'traceparent',
-  'value',
-  ...LOCK_KIND_FIELDS,
-]);
+const TTLS = { min: MIN_LEASE_TTL_MS, max: MAX_LEASE_TTL_MS };
+/** The compiler demands a line for every field of the request. */
+const ACQUIRE_FIELDS = new Set(
+  Object.keys({
+    op: true,
+    space: true,
+    name: true,
+    lease: true,
+    waitMs: true,
+    stayQueued: true,
+    owner: true,
+    traceparent: true,
+    value: true,
+    mode: true,
+    caller: true,
+    permits: true,
+    weight: true,
+    otherNames: true,
+    lockDelayMs: true,
+    holding: true,
+    ttlMs: true,
+    holdId: true,
+  } satisfies Record<'op' | keyof AcquireRequest, true>),
+);
 const RELEASE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'caller']);
 export const MAX_CALLER_CHARACTERS = 64;
 const CALLER = new RegExp(`^[\\w-]{1,${MAX_CALLER_CHARACTERS}}$`);
@@ -83,16 +96,33 @@ export function checkRelease(fields: Fields): void {
 }
 
 /** Whether an acquire asks for more than the lease's plain exclusive lock. */
-export function hasLockKind({ mode, caller, permits, weight, otherNames, lockDelayMs, holding }: Fields): boolean {
-  return (
-    mode !== undefined ||
-    caller !== undefined ||
-    permits !== undefined ||
-    weight !== undefined ||
-    otherNames !== undefined ||
-    lockDelayMs !== undefined ||
-    holding !== undefined
-  );
+export function hasLockKind(fields: Fields): boolean {
+  // Spelled out, because every acquire passes here three times.
+  const { mode, caller, permits, weight, otherNames, lockDelayMs, holding, ttlMs, holdId } = fields;
+  const isPlain =
+    mode === undefined &&
+    caller === undefined &&
+    permits === undefined &&
+    weight === undefined &&
+    otherNames === undefined &&
+    lockDelayMs === undefined &&
+    holding === undefined &&
+    ttlMs === undefined &&
+    holdId === undefined;
+  if (!isPlain) return true;
+  // Compiles only if every field of a kind was tested above.
+  void ({ mode, caller, permits, weight, otherNames, lockDelayMs, holding, ttlMs, holdId } satisfies Record<
+    keyof LockKindFields,
+    undefined
+  >);
+  return false;
+}
+
+function checkTimed({ ttlMs, holdId, mode = 'exclusive', lockDelayMs = 0 }: Fields): void {
+  checkInteger(ttlMs, 'ttlMs', TTLS);
+  checkLeaseId(holdId, 'holdId');
+  if (mode !== 'exclusive') refuse('mode', 'a timed lock is exclusive');
+  if (lockDelayMs !== 0) refuse('lockDelayMs', 'a timed lock has no delay; add it to the TTL');
 }
 
 function checkLockKind(fields: Fields): void {
@@ -103,6 +133,7 @@ function checkLockKind(fields: Fields): void {
   checkCaller(fields, name);
   if (lockDelayMs !== 0) checkInteger(lockDelayMs, 'lockDelayMs', DELAYS);
   if (holding !== undefined) checkFencingTokens(holding, 'holding', MAX_HELD_TOKENS);
+  if (fields['ttlMs'] !== undefined || fields['holdId'] !== undefined) checkTimed(fields);
   if (otherNames === undefined) return;
   if (mode !== 'exclusive') refuse('mode', 'several locks can only be acquired exclusively');
   if (!Array.isArray(otherNames) || otherNames.length >= MAX_LOCK_NAMES)

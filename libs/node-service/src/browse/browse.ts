@@ -29,6 +29,8 @@ import type { AccessControl } from '../auth/access-control.js';
 import type { Principal } from '../auth/principal.js';
 import { listSynced } from './synced-listing.js';
 import { viewerOf } from './viewer.js';
+import type { LeaseClient } from '../lessor/index.js';
+import { withTimeLeft } from '../locks/time-left.js';
 
 /** How many listings may run at once. Each may hold a list of all names in memory. */
 const MAX_RUNNING_LISTINGS = 32;
@@ -38,6 +40,7 @@ type BrowseParts = {
   readonly events: NodeEvents;
   readonly clock: Clock;
   readonly locks: LockView;
+  readonly leases: LeaseClient;
   readonly access: AccessControl;
 };
 
@@ -62,14 +65,16 @@ export class Browse {
     node.serveAsLeader('activity', async () => Buffer.from(JSON.stringify(this.ownActivity())));
   }
 
-  queues(space: WireQueueSpace, page: QueuePageRequest, principal: Principal): Promise<BrowsePage<QueueSummary>> {
-    return this.run(principal, [], (context) => listQueues(context, space, page));
+  async queues(space: WireQueueSpace, page: QueuePageRequest, principal: Principal): Promise<BrowsePage<QueueSummary>> {
+    const listed = await this.run(principal, [], (context) => listQueues(context, space, page));
+    return this.withTimeLeft(listed, listed.items);
   }
 
-  queue(space: WireQueueSpace, name: string, principal: Principal): Promise<QueueDetail> {
-    return this.run(principal, [queueNeed('read', space, bytesOfText(name))], (context) =>
+  async queue(space: WireQueueSpace, name: string, principal: Principal): Promise<QueueDetail> {
+    const queue = await this.run(principal, [queueNeed('read', space, bytesOfText(name))], (context) =>
       describeQueue(context, space, name),
     );
+    return this.withTimeLeft(queue, [queue]);
   }
 
   settingTree(folder: string, page: PageRequest, principal: Principal): Promise<BrowsePage<SettingTreeEntry>> {
@@ -119,6 +124,16 @@ export class Browse {
       if (errorBodyOfReplica(error) === null) throw error;
       return this.ownActivity();
     }
+  }
+
+  private withTimeLeft<Result>(result: Result, queues: readonly QueueSummary[]): Result | Promise<Result> {
+    const { node, leases } = this.parts;
+    if (node.replica.status().leaderId === null) return result;
+    return withTimeLeft(
+      leases,
+      result,
+      queues.flatMap(({ holders }) => holders),
+    );
   }
 
   private ownActivity(): ActivityResult {

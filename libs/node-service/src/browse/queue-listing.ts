@@ -66,8 +66,18 @@ function summarize(
   maxEntries: number,
 ): QueueSummary {
   const describe = (entry: QueueEntryInfo): QueueEntrySummary => {
-    const { lease, owner, mode, weight = 1, fencingToken, sinceMs, delayed = false } = locks.holder(space, name, entry);
-    const identity = viewer.identityOf(entry.leaseId);
+    const {
+      lease,
+      owner,
+      mode,
+      weight = 1,
+      fencingToken,
+      sinceMs,
+      delayed = false,
+      ttlMs,
+      holdId,
+    } = locks.holder(space, name, entry);
+    const identity = viewer.identityOf(holdId === undefined ? entry.leaseId : leaseId(holdId));
     const instance = lastInstanceOf(reader, entry.leaseId);
     return {
       lease,
@@ -79,6 +89,8 @@ function summarize(
       fencingToken,
       elapsedMs: sinceMs,
       delayed,
+      ...(ttlMs !== undefined && { ttlMs }),
+      ...(holdId !== undefined && { holdId }),
     };
   };
   const entries = reader.queue(space, name);
@@ -95,10 +107,19 @@ function summarize(
 
 async function finishedHolds(locks: LockView, name: string): Promise<HoldSummary[]> {
   return (await locks.history(name)).holds.flatMap(
-    ({ lease, instance = null, owner, fencingToken, acquiredAtMs, endedAtMs, endReason }) =>
+    ({ lease, instance = null, owner, fencingToken, acquiredAtMs, endedAtMs, endReason, ttlMs }) =>
       endedAtMs === null || endReason === null
         ? []
-        : { lease, instance, owner: ownerText(owner), fencingToken, acquiredAtMs, endedAtMs, endReason },
+        : {
+            lease,
+            instance,
+            owner: ownerText(owner),
+            fencingToken,
+            acquiredAtMs,
+            endedAtMs,
+            endReason,
+            ...(ttlMs !== undefined && { ttlMs }),
+          },
   );
 }
 

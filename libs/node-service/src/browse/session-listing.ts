@@ -7,15 +7,15 @@ import { matcherOf, pageOf, scan, sorted, type ListingContext, type PageRequest 
 
 const MAX_LISTED_KEYS = 5;
 
-/** Leases in the order of their ids. The search covers ids, identities, and the names, hosts and labels of instances. */
+/** Leases, except those of timed holds, in the order of their ids. The search covers ids, identities, and the names, hosts and labels of instances. */
 export async function listSessions(
   { reader, clock, viewer }: ListingContext,
   page: PageRequest,
 ): Promise<BrowsePage<SessionSummary>> {
   const matches = matcherOf(page.search);
   const ids: LeaseId[] = [];
-  await scan(clock, reader.leases(), ({ leaseId }) => {
-    if (!viewer.maySeeLease(leaseId)) return;
+  await scan(clock, reader.leases(), ({ leaseId, isHold }) => {
+    if (isHold === true || !viewer.maySeeLease(leaseId)) return;
     const identity = bytesOfText(viewer.identityOf(leaseId) ?? '');
     if (page.search === '' || matches(`${leaseId} ${identity} ${searchText(reader.instances.get(leaseId))}`))
       ids.push(leaseId);

@@ -53,6 +53,7 @@ export function batchWeight(command: Command): number {
     case 'rolloutEnd':
       return OVERHEAD_BYTES + command.prefix.length + command.comment.length;
     case 'lockEnter':
+    case 'timedEnter':
       return command.names.reduce(
         (sum, name) => sum + OVERHEAD_BYTES + name.length + command.value.byteLength,
         8 * command.chain.length,

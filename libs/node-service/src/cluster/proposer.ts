@@ -18,7 +18,7 @@ const NO_ORIGIN: CommandOrigin = { type: 'none' };
 export const MAX_GROUP_BATCHES = 128;
 /** The weight limit of a group, in the unit of `batchWeight`, which also counts what a command may read. */
 const MAX_GROUP_WEIGHT = 64 * 1024;
-/** The frequent commands. Those that change leases, access or roll-outs are rare, and listeners see each entry of them alone. */
+/** The frequent commands. Those that change sessions, access or roll-outs are rare, and listeners see each entry of them alone. */
 const SHARING_COMMANDS = new Set<Command['type']>([
   'put',
   'delete',
@@ -27,6 +27,8 @@ const SHARING_COMMANDS = new Set<Command['type']>([
   'queueLeave',
   'lockEnter',
   'lockLeave',
+  'timedEnter',
+  'timedEnd',
 ]);
 
 /** What one batch did. */

@@ -9,8 +9,9 @@ import { leaseNotFound } from '../requests/failures.js';
 import { anyIdentity, type Call, type HandlerParts, type Handlers } from '../requests/handler.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { abandonLease } from './abandon-lease.js';
+import { retimeLease } from './lease-time.js';
 
-const ownsLease = ({ id }: { readonly id: string }): readonly Need[] => [leaseNeed(leaseId(id))];
+export const ownsLease = ({ id }: { readonly id: string }): readonly Need[] => [leaseNeed(leaseId(id))];
 
 export const LEASE_HANDLERS = {
   leaseGrant: {
@@ -31,6 +32,7 @@ export const LEASE_HANDLERS = {
   },
   leaseAbandon: { needs: ownsLease, run: abandonLease },
   leaseKeepAlive: { needs: ownsLease, respond: keepAlive },
+  leaseRetime: { needs: ownsLease, run: retimeLease },
   leaseInfo: { needs: ownsLease, respond: leaseInfo },
   leaseList: {
     needs: anyIdentity,

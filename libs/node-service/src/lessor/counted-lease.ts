@@ -7,17 +7,22 @@ import type { Command, LeaseId } from '@latchkey/state-machine';
 const MAX_CHECKPOINT_INTERVAL_MS = 60_000;
 /** A lease with less left than twice this is not worth a log entry. */
 const MIN_CHECKPOINT_INTERVAL_MS = 500;
+const RENEWAL_PATIENCE_MS = 500;
 
 /** One lease as its lessor counts it, on the monotonic clock of this leader. */
 export type CountedLease = {
   readonly leaseId: LeaseId;
-  readonly ttlMs: number;
+  ttlMs: number;
+  /** When the lessor next looks at it; Infinity while it is overdue. A shorter TTL leaves an outdated entry in the queue. */
+  dueMs: number;
   deadlineMs: number;
   /**
    * Like `deadlineMs`, but without renewals that the quorum has not confirmed. A later leader keeps the lease at least
    * this long.
    */
   promisedUntilMs: number;
+  /** Until then, a query waits for the renewal that follows a new TTL, so that it does not miss the extension. */
+  awaitsRenewalUntilMs: number;
   checkpointAtMs: number;
   /** Whether a later leader may count from less than the full TTL. If so, a renewal has to go through the log first. */
   isCheckpointed: boolean;
@@ -39,6 +44,16 @@ export function checkpointTimeMs(nowMs: number, remainingMs: number): number {
 }
 
 export const nextDueMs = (lease: CountedLease): number => Math.min(lease.deadlineMs, lease.checkpointAtMs);
+
+/** Counts a new TTL from now. If an expiry or a checkpoint may follow in the log, only the next renewal promises that time. */
+export function retime(lease: CountedLease, ttlMs: number, nowMs: number): void {
+  const isInDoubt = lease.isEnding || lease.isCheckpointed;
+  lease.ttlMs = ttlMs;
+  lease.deadlineMs = nowMs + ttlMs;
+  lease.promisedUntilMs = Math.min(isInDoubt ? lease.promisedUntilMs : Infinity, lease.deadlineMs);
+  lease.awaitsRenewalUntilMs = lease.promisedUntilMs < lease.deadlineMs ? nowMs + RENEWAL_PATIENCE_MS : 0;
+  lease.checkpointAtMs = checkpointTimeMs(nowMs, ttlMs);
+}
 
 export function beginCheckpoint(lease: CountedLease, nowMs: number, lessorTerm: number): Proposed {
   const remainingTtlMs = Math.max(1, Math.ceil(lease.deadlineMs - nowMs));

@@ -15,6 +15,9 @@ export type LeaseClientOptions = {
   readonly busyGatherMs?: ((leaseId: LeaseId) => number) | undefined;
 };
 
+/** The lease's TTL in this node's state. If given, the leader is asked until it has applied the same one. */
+type AppliedTtl = () => number | undefined;
+
 type Waiting = {
   readonly leaseId: LeaseId;
   readonly resolve: (answer: RenewAnswer) => void;
@@ -33,6 +36,7 @@ const RETRY_MS = 20;
  */
 export const BUSY_RENEWALS = 20;
 const BUSY_WINDOW_MS = 100;
+const MAX_ASKED_AGAIN = 16;
 const MAX_KNOWN_LEASES = 200_000;
 
 /**
@@ -50,6 +54,8 @@ export class LeaseClient {
    * predecessor guaranteed.
    */
   private readonly livesUntilMs = new Map<LeaseId, number>();
+  /** When a TTL last changed. What was asked before then may promise too much. */
+  private retimedAtMs = -Infinity;
 
   constructor(private readonly options: LeaseClientOptions) {}
 
@@ -66,8 +72,8 @@ export class LeaseClient {
   }
 
   /** Renews a lease, or resolves to null if it is gone. @throws ReplicaError if no leader was reachable */
-  renew(leaseId: LeaseId): Promise<Remaining | null> {
-    return this.settled(leaseId, () => this.gather(leaseId));
+  renew(leaseId: LeaseId, appliedTtlMs?: AppliedTtl): Promise<Remaining | null> {
+    return this.settled(leaseId, () => this.gather(leaseId), appliedTtlMs);
   }
 
   /** A lower bound on the lease's remaining time, without a request. Null if nothing is known. */
@@ -79,25 +85,49 @@ export class LeaseClient {
   }
 
   /** Asks the leader for the lease's remaining time. Null if the lease is gone. @throws ReplicaError */
-  askRemaining(leaseId: LeaseId): Promise<Remaining | null> {
-    return this.settled(leaseId, async () => {
-      const sentAtMs = this.options.clock.nowMs();
-      const question = encodeQuestion({ type: 'remaining', leaseIds: [leaseId] });
-      const [answer = 'gone'] = decodeAnswers(await this.options.askLeader(question));
-      return typeof answer === 'string' ? answer : this.promised(leaseId, answer, sentAtMs);
-    });
+  askRemaining(leaseId: LeaseId, appliedTtlMs?: AppliedTtl): Promise<Remaining | null> {
+    return this.settled(
+      leaseId,
+      async () => {
+        const sentAtMs = this.options.clock.nowMs();
+        const question = encodeQuestion({ type: 'remaining', leaseIds: [leaseId] });
+        const [answer = 'gone'] = decodeAnswers(await this.options.askLeader(question));
+        return typeof answer === 'string' ? answer : this.promised(leaseId, answer, sentAtMs);
+      },
+      appliedTtlMs,
+    );
+  }
+
+  /** For display: 0 for a lease that has ended. Of those that the leader is unsure of, only a few are asked for again. @throws ReplicaError */
+  async askRemainingOfAll(all: readonly LeaseId[]): Promise<ReadonlyMap<string, number>> {
+    const times = new Map<string, number>();
+    for (let start = 0; start < all.length; start += MAX_LEASES_PER_QUESTION) {
+      const leaseIds = all.slice(start, start + MAX_LEASES_PER_QUESTION);
+      const answers = decodeAnswers(await this.options.askLeader(encodeQuestion({ type: 'remaining', leaseIds })));
+      for (const [index, leaseId] of leaseIds.entries()) {
+        const answer = answers[index];
+        if (typeof answer === 'object') times.set(leaseId, Math.floor(answer.remainingMs));
+      }
+    }
+    const unsure = all.filter((leaseId) => !times.has(leaseId)).slice(0, MAX_ASKED_AGAIN);
+    await Promise.all(unsure.map(async (id) => times.set(id, (await this.askRemaining(id))?.remainingMs ?? 0)));
+    return times;
   }
 
   /**
    * Asks the leader until it and this node agree on whether the lease exists. A busy leader may apply a grant after
    * this node has reported it to its client.
    */
-  private async settled(leaseId: LeaseId, ask: () => Promise<RenewAnswer>): Promise<Remaining | null> {
+  private async settled(
+    leaseId: LeaseId,
+    ask: () => Promise<RenewAnswer>,
+    appliedTtlMs?: AppliedTtl,
+  ): Promise<Remaining | null> {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await ask();
       // A leader with a slow disk also applies a revocation later than this node, and renews the lease until then.
       if (answer !== 'ending' && !(await this.lives(leaseId))) return null;
-      if (typeof answer !== 'string') return answer;
+      if (typeof answer !== 'string' && answer.ttlMs === (appliedTtlMs?.() ?? answer.ttlMs)) return answer;
       if (attempt === MAX_ATTEMPTS)
         throw new ReplicaError('NO_LEADER', 'safe', 'the lease state is not known yet; retry later');
       await new Promise<void>((resolve) => this.options.clock.setTimer(RETRY_MS, resolve));
@@ -169,7 +199,7 @@ export class LeaseClient {
    */
   private promised(leaseId: LeaseId, { ttlMs, remainingMs }: Remaining, sentAtMs: number): Remaining {
     const untilMs = sentAtMs + remainingMs;
-    this.learn(leaseId, untilMs);
+    if (sentAtMs > this.retimedAtMs) this.learn(leaseId, untilMs);
     return { ttlMs, remainingMs: Math.max(0, Math.floor(untilMs - this.options.clock.nowMs())) };
   }
 
@@ -180,6 +210,7 @@ export class LeaseClient {
   }
 
   private follow(change: LeaseChange): void {
-    if (change.type === 'ended') this.livesUntilMs.delete(change.leaseId);
+    if (change.type === 'retimed') this.retimedAtMs = this.options.clock.nowMs();
+    if (change.type === 'ended' || change.type === 'retimed') this.livesUntilMs.delete(change.leaseId);
   }
 }

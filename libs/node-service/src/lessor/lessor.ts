@@ -7,6 +7,7 @@ import {
   beginCheckpoint,
   checkpointTimeMs,
   nextDueMs,
+  retime,
   type CountedLease,
   type Proposed,
 } from './counted-lease.js';
@@ -135,12 +136,13 @@ export class Lessor {
    * The remaining time of each lease, as a lower bound that stays true even if another node leads by now. Null for a
    * lease that is not counted.
    */
-  remaining(leaseIds: readonly LeaseId[]): readonly (Remaining | null)[] {
+  remaining(leaseIds: readonly LeaseId[]): readonly (Remaining | 'ending' | null)[] {
     const run = this.running();
     const nowMs = this.options.clock.nowMs();
     return leaseIds.map((leaseId) => {
       const lease = run.leases.get(leaseId);
-      return lease === undefined ? null : promised(lease, nowMs);
+      if (lease === undefined) return null;
+      return lease.awaitsRenewalUntilMs > nowMs ? 'ending' : promised(lease, nowMs);
     });
   }
 
@@ -155,11 +157,14 @@ export class Lessor {
    * and its renewals are retried until then.
    */
   private *countExisting(run: Run): Steps {
-    for (const { leaseId, ttlMs, remainingTtlMs } of this.options.reader.leases()) {
+    for (const { leaseId, ttlMs, remainingTtlMs, isHold } of this.options.reader.leases()) {
       if (this.run !== run) return;
       if (!run.leases.has(leaseId) && run.endedMeanwhile?.has(leaseId) !== true) {
-        run.inherited.silent.add(leaseId);
-        run.inherited.count += 1;
+        // No client renews a timed hold by itself, so its silence says nothing.
+        if (isHold !== true) {
+          run.inherited.silent.add(leaseId);
+          run.inherited.count += 1;
+        }
         this.count(run, {
           leaseId,
           ttlMs,
@@ -184,6 +189,7 @@ export class Lessor {
     const untilMs = arrivedAtMs + lease.ttlMs;
     // The last condition means that its expiry was in flight when the renewal arrived, and has failed since.
     if (lease.isEnding || lease.isCheckpointed || lease.deadlineMs < untilMs) return 'ending';
+    lease.awaitsRenewalUntilMs = 0;
     lease.promisedUntilMs = Math.max(lease.promisedUntilMs, untilMs);
     return promised(lease, this.options.clock.nowMs());
   }
@@ -193,6 +199,13 @@ export class Lessor {
     switch (change.type) {
       case 'granted':
         this.count(run, { ...change, remainingMs: change.ttlMs, isCheckpointed: false });
+        return;
+      case 'retimed':
+        // `countExisting` has not reached it, and may have read its old TTL.
+        if (lease === undefined)
+          return this.count(run, { ...change, remainingMs: change.ttlMs, isCheckpointed: false });
+        retime(lease, change.ttlMs, this.options.clock.nowMs());
+        if (lease.dueMs !== Infinity && nextDueMs(lease) < lease.dueMs) schedule(run, lease);
         return;
       case 'ended':
         run.leases.delete(change.leaseId);
@@ -221,15 +234,17 @@ export class Lessor {
     const lease: CountedLease = {
       leaseId,
       ttlMs,
+      dueMs: deadlineMs,
       deadlineMs,
       promisedUntilMs: deadlineMs,
+      awaitsRenewalUntilMs: 0,
       checkpointAtMs: checkpointTimeMs(nowMs, remainingMs),
       isCheckpointed,
       underway: null,
       isEnding: false,
     };
     run.leases.set(leaseId, lease);
-    run.due.add(lease, nextDueMs(lease));
+    schedule(run, lease);
   }
 
   private arm(): void {
@@ -252,13 +267,14 @@ export class Lessor {
     for (let count = 0; count < WORK_PER_STEP; count += 1) {
       const lease = run.due.takeDue(nowMs);
       if (lease === null) break;
-      if (run.leases.get(lease.leaseId) !== lease) continue;
+      if (run.leases.get(lease.leaseId) !== lease || lease.dueMs > nowMs) continue;
       if (lease.deadlineMs <= nowMs) {
+        lease.dueMs = Infinity;
         run.overdue.push(lease);
         continue;
       }
       if (lease.checkpointAtMs <= nowMs) checkpoints.push(beginCheckpoint(lease, nowMs, run.term));
-      run.due.add(lease, nextDueMs(lease));
+      schedule(run, lease);
     }
     for (let start = 0; start < checkpoints.length; start += MAX_LEASES_PER_BATCH)
       void this.propose(checkpoints.slice(start, start + MAX_LEASES_PER_BATCH));
@@ -320,7 +336,8 @@ export class Lessor {
     const ending: CountedLease[] = [];
     for (const lease of overdue) {
       if (run.leases.get(lease.leaseId) !== lease) continue;
-      if (lease.deadlineMs > nowMs) run.due.add(lease, nextDueMs(lease));
+      // An expiry with an unknown outcome is repeated, although a new TTL may have moved the deadline since.
+      if (lease.deadlineMs > nowMs && !lease.isEnding) schedule(run, lease);
       else {
         lease.isEnding = true;
         ending.push(lease);
@@ -340,10 +357,15 @@ export class Lessor {
     for (const lease of ending) {
       // Ended leases are gone by now; one that is not was refused by its term, and this leadership is about to end.
       lease.isEnding = false;
-      if (run.leases.get(lease.leaseId) === lease) run.due.add(lease, nowMs + RETRY_DELAY_MS);
+      if (run.leases.get(lease.leaseId) === lease) schedule(run, lease, nowMs + RETRY_DELAY_MS);
     }
     if (this.run === run) this.arm();
   }
+}
+
+function schedule(run: Run, lease: CountedLease, dueMs: number = nextDueMs(lease)): void {
+  lease.dueMs = dueMs;
+  run.due.add(lease, dueMs);
 }
 
 const promised = ({ ttlMs, promisedUntilMs }: CountedLease, nowMs: number): Remaining => ({

@@ -3,7 +3,10 @@ import { maxReportUnits, unitsOfReport, type Command, type StateReader } from '@
 import type { AccessControl } from '../auth/access-control.js';
 import type { Principal } from '../auth/principal.js';
 import { bytesOfText } from '../wire/key-text.js';
-import { DEFAULT_IDENTITY_LIMITS, limitReached, type IdentityLimitOptions } from './limit-options.js';
+import { DEFAULT_IDENTITY_LIMITS, holdLimitReached, limitReached, type IdentityLimitOptions } from './limit-options.js';
+
+/** Timed holds leave the rest of an identity's leases to sessions, without which no process could release one. */
+const HOLDS_SHARE = 0.9;
 
 /** What a command adds to a replicated count of its identity. */
 type Claim = {
@@ -26,15 +29,16 @@ export class IdentityQuotas {
     private readonly limits: IdentityLimitOptions,
   ) {}
 
-  /** Refuses a lease grant or a report, or holds room for it until `settle`. Other commands pass, and so does a retry. */
+  /** Refuses a lease grant, a timed lock or a report, or holds room for it until `settle`. Other commands pass, and so does a retry. */
   reserve(principal: Principal, command: Command): ErrorBody | null {
-    if (command.type !== 'leaseGrant' && command.type !== 'readerReport') return null;
+    if (command.type !== 'leaseGrant' && command.type !== 'readerReport' && command.type !== 'timedEnter') return null;
     const identity = this.access.identityOf(principal);
     if (identity === null) return null;
     const { limit, size, used, max } = this.claimOf(identity, command);
     if (size <= 0) return null;
     const account = `${limit} ${identity}`;
-    if (used + (this.claimed.get(account) ?? 0) + size > max) return limitReached(identity, limit, max);
+    if (used + (this.claimed.get(account) ?? 0) + size > max)
+      return command.type === 'timedEnter' ? holdLimitReached(identity, max) : limitReached(identity, limit, max);
     this.claims.set(command, { account, size });
     add(this.claimed, account, size);
     return null;
@@ -49,12 +53,20 @@ export class IdentityQuotas {
     }
   }
 
-  private claimOf(identity: string, command: Extract<Command, { type: 'leaseGrant' | 'readerReport' }>): Claim {
+  private claimOf(
+    identity: string,
+    command: Extract<Command, { type: 'leaseGrant' | 'readerReport' | 'timedEnter' }>,
+  ): Claim {
     const { reader, access } = this;
     const { leases, reports = DEFAULT_IDENTITY_LIMITS.reports } = this.limits;
     if (command.type === 'leaseGrant') {
       const size = Number(reader.lease(command.leaseId) === null);
       return { limit: 'leases', size, used: access.leaseCountOf(identity), max: leases || Infinity };
+    }
+    if (command.type === 'timedEnter') {
+      const size = Number(reader.lease(command.holdId) === null);
+      const max = leases === 0 ? Infinity : Math.floor(leases * HOLDS_SHARE);
+      return { limit: 'leases', size, used: access.leaseCountOf(identity), max };
     }
     const known = reader.readers.get(command.leaseId, command.readerId);
     return {

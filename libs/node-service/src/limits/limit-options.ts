@@ -42,3 +42,8 @@ export function limitReached(
     retryAfterMs,
   });
 }
+
+export function holdLimitReached(identity: string, max: number): ErrorBody {
+  const message = `${identity} is at its limit of ${max} leases for timed locks (90% of LATCHKEY_IDENTITY_MAX_LEASES; sessions count too); release some holds, or raise the limit`;
+  return { ...limitReached(identity, 'leases', max), message };
+}

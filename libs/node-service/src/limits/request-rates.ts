@@ -12,6 +12,8 @@ const ESSENTIAL_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
   'leaseRevoke',
   'leaseAbandon',
   'release',
+  'holdRelease',
+  'watchHold',
   'cancel',
   'unwatch',
   'watchEvictions',

@@ -2,6 +2,7 @@ import { errorBody, type AcquireRequest, type ErrorBody, type ResultOf, type Wir
 import type { Clock, Timer } from '@latchkey/replica';
 import { andThen, schedulerOf } from '@latchkey/scheduler';
 import {
+  MAX_LEASES_FOR_HOLDS,
   queueNeed,
   singleKey,
   type Command,
@@ -13,7 +14,7 @@ import {
 } from '@latchkey/state-machine';
 import type { BatchResult } from '../cluster/proposer.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
-import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
+import { errorBodyOfRefusal, errorBodyOfReplica, TOO_MANY_HOLDS } from '../wire/wire-error.js';
 import { leaveQueue } from './leave-queue.js';
 import type { LockView } from './lock-view.js';
 import { hadLock } from './past-holding.js';
@@ -106,6 +107,13 @@ export class Acquisition implements Waiter {
     if (this.isAnswered) return;
     switch (outcome.type) {
       case 'refused':
+        // The same code stands for a session's full window.
+        if (
+          outcome.code === 'TOO_MANY' &&
+          this.request.holdId !== undefined &&
+          this.parts.reader.leaseCount >= MAX_LEASES_FOR_HOLDS
+        )
+          return this.fail(TOO_MANY_HOLDS);
         return this.fail(
           outcome.code === 'PERMITS_MISMATCH'
             ? permitsMismatch(this.request, outcome.revisionDetail)
@@ -276,6 +284,10 @@ export class Acquisition implements Waiter {
     const { revision } = this.parts.reader;
     const fencingToken = record.createRevision;
     const traced = this.waitedFor(record, false);
+    const { holdId } = this.request;
+    // The client counts a hold's time from its own request, so the leader is not asked.
+    if (holdId === record.leaseId)
+      return this.reply.granted({ revision, fencingToken, remainingMs: 0, holdId, ...traced });
     const granted = (remainingMs: number): void => {
       const result = { revision, fencingToken, remainingMs };
       this.reply.granted(traced === null ? result : { ...result, ...traced });

@@ -4,6 +4,9 @@ import { anyIdentity, type Handlers } from '../requests/handler.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
 import { enterCommand, leaveCommand } from './lock-command.js';
+import { ownsLease } from '../leases/handlers.js';
+import { holdInfo } from '../leases/lease-time.js';
+import { withTimeLeft } from './time-left.js';
 
 export const LOCK_HANDLERS = {
   acquire: { toCommand: enterCommand },
@@ -26,18 +29,38 @@ export const LOCK_HANDLERS = {
   },
   lockInspect: {
     needs: ({ space, name }) => [queueNeed('read', space, bytesOfText(name))],
-    read: ({ locks }, { space, name, blockersOf }) =>
-      locks.inspect(space, name, blockersOf === undefined ? null : leaseId(blockersOf)),
+    *read({ locks, leases }, { space, name, blockersOf, consistency }) {
+      const lock = yield* locks.inspect(space, name, blockersOf === undefined ? null : leaseId(blockersOf));
+      return consistency === 'serializable' ? lock : withTimeLeft(leases, lock, lock.holders);
+    },
   },
   lockList: {
     needs: anyIdentity,
-    read: ({ locks }, { space, prefix = '' }, may) =>
-      locks.list(space, prefix, (name) => may(queueNeed('read', space, name))),
+    *read({ locks, leases }, { space, prefix = '', consistency }, may) {
+      const list = yield* locks.list(space, prefix, (name) => may(queueNeed('read', space, name)));
+      if (consistency === 'serializable') return list;
+      return withTimeLeft(
+        leases,
+        list,
+        list.locks.flatMap(({ holders }) => holders),
+      );
+    },
   },
   lockHistory: {
     needs: ({ name }) => [queueNeed('read', 'locks', bytesOfText(name))],
-    read: ({ locks, requireUpgrade }, { name }) => requireUpgrade('lock history').then(() => locks.history(name)),
+    read: async ({ locks, leases, requireUpgrade }, { name }) => {
+      await requireUpgrade('lock history');
+      const history = await locks.history(name);
+      return withTimeLeft(leases, history, history.holds);
+    },
   },
+  holdInfo: { needs: ownsLease, respond: holdInfo },
+  holdRelease: {
+    toCommand: ({ id }) => ({ type: 'timedEnd', leaseId: leaseId(id) }),
+    toResult: (outcome) =>
+      outcome.type === 'queueLeft' ? { revision: outcome.revision, released: outcome.left } : null,
+  },
+  watchHold: { needs: ownsLease },
   // It only ends what the same connection began.
   cancel: { needs: anyIdentity },
   watchEvictions: { needs: ({ lease }) => [leaseNeed(leaseId(lease))] },

@@ -35,7 +35,7 @@ export function entryIdOfAcquire(request: AcquireRequest): QueueEntryId {
 
 /** The command that joins a queue. Plain locks and elections use the one that every cluster version knows. */
 export function enterCommand(request: AcquireRequest): Command {
-  if (hasLockKind(request)) return lockEnter(request);
+  if (hasLockKind(request)) return withTtl(lockEnter(request), request);
   const { space, name, lease, waitMs } = request;
   return {
     type: 'queueEnter',
@@ -65,6 +65,11 @@ function lockEnter(request: AcquireRequest): LockEnterCommand {
     wait: request.waitMs !== 0,
     value: queueValue(request),
   };
+}
+
+function withTtl(enter: LockEnterCommand, { ttlMs, holdId }: AcquireRequest): Command {
+  if (ttlMs === undefined || holdId === undefined) return enter;
+  return { ...enter, type: 'timedEnter', terms: { ...enter.terms, ttlMs }, holdId: leaseId(holdId) };
 }
 
 /** A lock's value says how it is held and by whom; an election's is what the candidate proclaims. */

@@ -105,6 +105,7 @@ export class LockView {
       ...instanceField(hold.entryId.leaseId),
       owner: valueOfHold(hold),
       ...kindOf(hold, hold.entryId.caller),
+      ...(hold.ttlMs === undefined ? {} : { ttlMs: hold.ttlMs }),
       fencingToken: hold.fencingToken,
       acquiredAtMs: hold.fromMs,
       endedAtMs: hold.untilMs,
@@ -113,7 +114,7 @@ export class LockView {
     let room = MAX_LISTED_BYTES / 2;
     for (const entry of this.reader.queue('locks', bytes, MAX_LISTED_ENTRIES)) {
       if (!entry.holding || room < 0) break;
-      if (entry.record.leaseId !== entry.leaseId) continue;
+      if (this.isDelayed(entry)) continue;
       room -= ENTRY_OVERHEAD_BYTES + entry.record.value.byteLength;
       holds.push({
         ...this.entryOf(entry),
@@ -132,7 +133,11 @@ export class LockView {
 
   private holderOf(space: WireQueueSpace, name: string, held: Entry): WireHolder {
     const holder = Object.assign(this.entryOf(held), { sinceMs: this.elapsedMs(space, name, held) });
-    return held.record.leaseId === held.leaseId ? holder : { ...holder, delayed: true };
+    return this.isDelayed(held) ? { ...holder, delayed: true } : holder;
+  }
+
+  private isDelayed({ leaseId, record }: Entry): boolean {
+    return record.leaseId !== leaseId && (this.reader.queueKeyDetails(record.key)?.terms.delayMs ?? 0) > 0;
   }
 
   private lockOf(space: WireQueueSpace, name: string, room: Room): WireLock {
@@ -163,7 +168,7 @@ export class LockView {
 
   /** When the entry began to wait, to hold, or to serve its lock delay. */
   private startMs(space: WireQueueSpace, name: string, { leaseId, record }: Entry): number {
-    if (record.leaseId !== leaseId) return record.updatedAtMs;
+    if (this.isDelayed({ leaseId, record })) return record.updatedAtMs;
     return this.reader.queueKeyDetails(record.key)?.grantedAtMs ?? this.times.sinceMs({ space, name, leaseId }, record);
   }
 
@@ -177,7 +182,11 @@ export class LockView {
     };
     const details = this.reader.queueKeyDetails(record.key);
     if (details?.caller === undefined) return entry;
-    const { terms, caller } = details;
+    const { terms, caller, holdId } = details;
+    if (terms.ttlMs !== undefined) {
+      if (holdId === null) return { ...entry, caller, ttlMs: terms.ttlMs };
+      return { ...entry, caller, ttlMs: this.reader.lease(holdId)?.ttlMs ?? terms.ttlMs, holdId };
+    }
     return { ...entry, ...kindOf(terms, caller), ...(terms.delayMs > 0 ? { lockDelayMs: terms.delayMs } : {}) };
   }
 }

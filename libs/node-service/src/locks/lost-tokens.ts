@@ -11,6 +11,7 @@ export function* lostTokens(
   yield* eachInSteps([...(reader.leaseKeys(leaseId) ?? [])], (key) => {
     const details = reader.queueKeyDetails(key);
     if (details === null || !lost.has(details.fencingToken)) return;
+    if (details.holdId === leaseId) return void lost.delete(details.fencingToken);
     const space = key.startsWith('locks/') ? 'locks' : 'elections';
     const name = key.slice(space.length + 1, key.lastIndexOf('/'));
     const entry = reader.queueEntry(space, name, leaseId, details.caller);

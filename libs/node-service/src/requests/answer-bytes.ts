@@ -26,6 +26,7 @@ export function answerBytes(result: ClientResult): number {
   if ('holders' in result) return lockBytes(result);
   if ('holds' in result) return sum(result.holds, entryBytes);
   if ('fencingTokens' in result) return 8 * (result.fencingTokens?.length ?? 0);
+  if ('names' in result) return keysBytes(result.names);
   if ('locks' in result) return sum(result.locks, lockBytes);
   if ('leases' in result) return sum(result.leases, ({ instance }) => RECORD_OVERHEAD_BYTES + instanceBytes(instance));
   if ('keys' in result) return keysBytes(result.keys);

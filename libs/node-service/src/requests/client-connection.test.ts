@@ -18,6 +18,7 @@ import type { RolloutWatches } from '../rollouts/rollout-watches.js';
 import { ClientConnection } from './client-connection.js';
 import type { EvictionWatches } from '../locks/eviction-watches.js';
 import { OPEN_ACCESS } from '../test-support/open-access.js';
+import { HoldWatches } from '../locks/hold-watches.js';
 
 const VALUE_BYTES = 512 * 1024;
 const REQUESTS = 100;
@@ -50,6 +51,7 @@ class TestConnection {
       scheduler: eventLoopScheduler,
       executor: { execute } as RequestExecutor,
       watches: {} as WatchOpener,
+      holds: new HoldWatches({ timedHold: () => null }, async () => undefined),
       evictions: {} as EvictionWatches,
       rollouts: {} as RolloutWatches,
     };

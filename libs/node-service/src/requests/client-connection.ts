@@ -29,6 +29,9 @@ import type { ConnectionSlot } from '../limits/connection-slots.js';
 import { isEssential } from '../limits/request-rates.js';
 import type { RolloutWatch, RolloutWatches } from '../rollouts/rollout-watches.js';
 import { PAUSE_WATCHES_BYTES, UnreadOutput } from './unread-output.js';
+import { throwIfDenied } from '../auth/denials.js';
+import type { HoldWatches } from '../locks/hold-watches.js';
+import { keepAliveBody } from './failures.js';
 
 type Response = ResponseFrame[number];
 
@@ -55,6 +58,7 @@ export type ConnectionParts = {
   readonly executor: RequestExecutor;
   readonly watches: WatchOpener;
   readonly evictions: EvictionWatches;
+  readonly holds: HoldWatches;
   readonly rollouts: RolloutWatches;
   readonly limits: RequestLimits;
   readonly scheduler: Scheduler;
@@ -154,6 +158,7 @@ export class ClientConnection implements AnswerSink, WatchSink, FrameReceiver {
       else if (request.op === 'watch') void this.watch(id, request);
       else if (request.op === 'watchEvictions') void this.watchEvictions(id, request.lease);
       else if (request.op === 'watchRollouts') void this.watchRollouts(id, request);
+      else if (request.op === 'watchHold') void this.watchHold(id, request);
       else if (request.op === 'unwatch') this.unwatch(id, request.watchId);
       else {
         if (request.op === 'acquire') this.waiting.set(id, null);
@@ -207,6 +212,7 @@ export class ClientConnection implements AnswerSink, WatchSink, FrameReceiver {
     for (const watch of this.watches.values()) if (watch !== 'opening') this.parts.watches.close(watch);
     if (this.evictionWatch !== null) this.parts.evictions.close(this.evictionWatch);
     if (this.rolloutWatch !== null) this.parts.rollouts.close(this.rolloutWatch);
+    this.parts.holds.closeAll(this);
     this.waiting.clear();
     this.watches.clear();
     this.responses = [];
@@ -268,6 +274,23 @@ export class ClientConnection implements AnswerSink, WatchSink, FrameReceiver {
     if (this.rolloutWatch !== null) rollouts.close(this.rolloutWatch);
     this.rolloutWatch = { leaseId: leaseId(request.lease), deliver: (message) => this.deliver({ id }, message) };
     this.succeed(id, rollouts.open(this.rolloutWatch));
+  }
+
+  private async watchHold(id: number, request: ClientRequest<'watchHold'>): Promise<void> {
+    const { access, holds } = this.parts;
+    const holdId = leaseId(request.id);
+    try {
+      throwIfDenied(await access.admit(this.principal, request));
+      await holds.catchUp(holdId);
+      if (this.isClosed) return;
+      const deliver = (message: SharedMessage): void => this.deliver({ id }, message);
+      this.succeed(
+        id,
+        holds.open(this, holdId, { deliver, denial: () => access.requestDenial(this.principal, request) }),
+      );
+    } catch (error) {
+      this.fail(id, keepAliveBody(error));
+    }
   }
 
   private unwatch(id: number, watchId: number): void {

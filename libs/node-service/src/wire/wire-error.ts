@@ -5,6 +5,7 @@ import {
   MAX_GRANTS_PER_ROLE,
   MAX_ROLES,
   MAX_LEASES,
+  MAX_LEASES_FOR_HOLDS,
   MAX_READERS,
   MAX_READERS_PER_SESSION,
   MAX_ROLLOUT_PARTS,
@@ -107,6 +108,12 @@ export const TOO_MANY_LEASES: ErrorBody = errorBody(
   'TOO_MANY',
   `the cluster is at its limit of ${MAX_LEASES} leases (sessions included); revoke some or let them expire`,
   { limit: 'leases', max: MAX_LEASES },
+);
+
+export const TOO_MANY_HOLDS: ErrorBody = errorBody(
+  'TOO_MANY',
+  `the cluster is at its limit of ${MAX_LEASES_FOR_HOLDS} leases for timed locks (sessions count too); release some holds or let them end`,
+  { limit: 'leases', max: MAX_LEASES_FOR_HOLDS },
 );
 
 /** Refusals that the wire calls by another name. */

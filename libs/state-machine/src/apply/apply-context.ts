@@ -172,7 +172,7 @@ export function changeLease(context: ApplyContext, change: LeaseChange): void {
   context.leaseChanges.push(change);
   context.state.hash.mixText(change.type);
   context.state.hash.mixText(change.leaseId);
-  if (change.type === 'granted') context.state.hash.mixNumber(change.ttlMs);
+  if (change.type === 'granted' || change.type === 'retimed') context.state.hash.mixNumber(change.ttlMs);
   if (change.type === 'checkpointed') context.state.hash.mixNumber(change.remainingTtlMs);
   if (!context.state.auth.isEnabled) return;
   if (change.type === 'granted') ownLease(context, change.leaseId);

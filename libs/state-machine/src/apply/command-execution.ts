@@ -7,6 +7,7 @@ import type { Outcome } from '../outcomes.js';
 import { executeAndAbortConflicts } from '../rollouts/interruptions.js';
 import type { ApplyContext } from './apply-context.js';
 import { Unfinished, type Work } from './steps.js';
+import { withHoldLeasesEnded } from '../locks/timed-holds.js';
 
 /** Executes one command: it takes effect as a whole, under at most one revision, or is refused. */
 export function executeCommand(context: ApplyContext, command: Command): Work<Outcome> {
@@ -16,9 +17,10 @@ export function executeCommand(context: ApplyContext, command: Command): Work<Ou
 
 function executeGuarded(context: ApplyContext, command: Command): Work<Outcome> {
   const definition = definitionOf(command.type);
-  return (
+  const hasHolds = context.state.queues.hasTimedHolds;
+  const work =
     protectSecrets(context, command) ??
     enforceSchemas(context.state, command) ??
-    (context.actor === null ? definition.execute(context, command) : executeAudited(context, command, definition))
-  );
+    (context.actor === null ? definition.execute(context, command) : executeAudited(context, command, definition));
+  return hasHolds ? withHoldLeasesEnded(context, work) : work;
 }

@@ -90,7 +90,7 @@ export function executeAudited(context: ApplyContext, command: Command, definiti
 function audited(context: ApplyContext, executed: Executed, outcome: Outcome): Work<Outcome> {
   if (outcome.type === 'refused' || context.credential === CLUSTER_IDENTITY) return outcome;
   const { command, usesOwnLease } = executed;
-  if (usesOwnLease && command.type !== 'leaseRevoke') return outcome;
+  if (usesOwnLease && command.type !== 'leaseRevoke' && command.type !== 'timedEnd') return outcome;
   if (command.type === 'put' && !AUDITED_KEY.test(command.key)) return outcome;
   return new Unfinished(auditChanges(context, executed, outcome));
 }

@@ -115,8 +115,8 @@ export class StateBuilder {
   #addLease(row: StateRow): void {
     const { leases } = this.#state;
     const leaseId = decodeLeaseKey(row.key);
-    const { ttlMs, remainingTtlMs } = decodeLeaseValue(row.value);
-    leases.grant(leaseId, ttlMs);
+    const { ttlMs, remainingTtlMs, isHold } = decodeLeaseValue(row.value);
+    leases.grant(leaseId, ttlMs, isHold);
     leases.setRemaining(leaseId, remainingTtlMs);
   }
 

@@ -1,7 +1,7 @@
 import type { ReplicatedState } from '../apply/apply-context.js';
 import { Unfinished } from '../apply/steps.js';
 import { ADMIN_ONLY, leaseNeed } from '../auth/needs.js';
-import { BASE_CLUSTER_VERSION } from '../behaviour-flags.js';
+import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../behaviour-flags.js';
 import type { CommandTable } from '../command-definition.js';
 import type { CommandOf } from '../commands.js';
 import {
@@ -9,11 +9,12 @@ import {
   executeLeaseExpire,
   executeLeaseGrant,
   executeLeaseRenew,
+  executeLeaseRetime,
   executeLeaseRevoke,
 } from './lease-changes.js';
 
-const workOfEnd = (
-  { leaseId }: CommandOf<'leaseRevoke' | 'leaseExpire'>,
+export const workOfEnd = (
+  { leaseId }: CommandOf<'leaseRevoke' | 'leaseExpire' | 'timedEnd'>,
   { leases, sessions, readers, rollouts }: ReplicatedState,
 ): number => {
   const readerCount = readers.countOf(leaseId);
@@ -23,7 +24,7 @@ const workOfEnd = (
 };
 
 export const LEASE_COMMANDS: CommandTable<
-  'leaseGrant' | 'leaseRevoke' | 'leaseExpire' | 'leaseCheckpoint' | 'leaseRenew'
+  'leaseGrant' | 'leaseRevoke' | 'leaseExpire' | 'leaseCheckpoint' | 'leaseRenew' | 'leaseRetime'
 > = {
   leaseGrant: {
     tag: 4,
@@ -81,6 +82,25 @@ export const LEASE_COMMANDS: CommandTable<
     execute: executeLeaseCheckpoint,
     work: () => 1,
     isHousekeeping: () => true,
+  },
+  leaseRetime: {
+    tag: 36,
+    since: BEHAVIOURS.timedLocks,
+    needs: ({ leaseId }) => [leaseNeed(leaseId)],
+    audit: null,
+    encode: (sink, { leaseId, ttlMs, unchangedSince }) => {
+      sink.leaseId(leaseId);
+      sink.varint(ttlMs ?? 0);
+      sink.varint(unchangedSince ?? 0);
+    },
+    decode: (source) => ({
+      type: 'leaseRetime',
+      leaseId: source.leaseId(),
+      ttlMs: source.varint() || null,
+      unchangedSince: source.varint() || null,
+    }),
+    execute: executeLeaseRetime,
+    work: () => 1,
   },
   leaseRenew: {
     tag: 8,

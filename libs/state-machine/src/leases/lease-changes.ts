@@ -7,8 +7,10 @@ import { MAX_LEASES, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { startLockDelays } from '../locks/lock-delay.js';
-import { stepsOf, type Pace } from '../apply/steps.js';
+import { finish, stepsOf, type Pace } from '../apply/steps.js';
 import { endReaders } from '../rollouts/interruptions.js';
+import type { EndReason } from '../locks/hold.js';
+import { contentOf } from '../mvcc/stored-record.js';
 
 export function executeLeaseGrant(context: ApplyContext, { leaseId, ttlMs }: CommandOf<'leaseGrant'>): Outcome {
   const { leases, keySpace } = context.state;
@@ -59,18 +61,40 @@ export function executeLeaseRenew(context: ApplyContext, { leaseId }: CommandOf<
   return updated(context, true);
 }
 
+export function executeLeaseRetime(context: ApplyContext, command: CommandOf<'leaseRetime'>): Outcome {
+  const { leases, queues, keySpace } = context.state;
+  const { leaseId, unchangedSince } = command;
+  const ttlMs = command.ttlMs ?? leases.ttlMs(leaseId);
+  if (ttlMs === null || !leases.has(leaseId)) return refusal('LEASE_NOT_FOUND');
+  if (ttlMs < MIN_LEASE_TTL_MS || ttlMs > MAX_LEASE_TTL_MS) return refusal('INVALID_TTL');
+  const record = queues.timedEntry(leaseId)?.record;
+  if (unchangedSince !== null) {
+    if (record === undefined) return refusal('LEASE_NOT_FOUND');
+    if (record.modRevision > unchangedSince) return refusal('REVISION_MISMATCH', record.modRevision);
+  }
+  leases.retime(leaseId, ttlMs);
+  changeLease(context, { type: 'retimed', leaseId, ttlMs });
+  if (record !== undefined) {
+    // The key's revision orders the extensions of a hold, and tells those who watch the lock.
+    keySpace.put(record.key, { content: contentOf(record), leaseId }, context.proposedAtMs);
+    finish(commitRevision(context));
+  }
+  return updated(context, true);
+}
+
 /** Ends the lease and its session, and deletes its keys in one revision. Returns null if the lease is not live. */
-function* endLease(
+export function* endLease(
   context: ApplyContext,
-  { leaseId, reason }: { readonly leaseId: LeaseId; readonly reason: 'revoked' | 'expired' },
+  { leaseId, reason }: { readonly leaseId: LeaseId; readonly reason: EndReason },
 ): Steps<Outcome | null> {
   const { keySpace, leases, sessions } = context.state;
   const attached = leases.end(leaseId, (oldest) => context.state.instances.forget(oldest));
   if (attached === null) return null;
   sessions.end(leaseId);
-  endReaders(context, leaseId, reason);
+  const leaseEnd = reason === 'expired' ? reason : 'revoked';
+  endReaders(context, leaseId, leaseEnd);
   context.state.instances.end(leaseId);
-  changeLease(context, { type: 'ended', leaseId, reason });
+  changeLease(context, { type: 'ended', leaseId, reason: leaseEnd });
   const keys = yield* inKeyOrder(attached, context.pace);
   const deleted = reason === 'expired' ? yield* startLockDelays(context, keys) : keys;
   for (const key of deleted) {

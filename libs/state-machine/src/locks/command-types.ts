@@ -5,7 +5,9 @@ export const LOCK_MODES = ['exclusive', 'shared', 'semaphore'] as const;
 
 /** Stands for the lease itself: `queueLeave` also releases this caller's entries. */
 export const DEFAULT_CALLER = '0';
-export const MAX_LOCK_NAMES = 64;
+export const MAX_LOCK_NAMES = 256;
+/** The limit before `BEHAVIOURS.timedLocks`. */
+export const FIRST_MAX_LOCK_NAMES = 64;
 export const MAX_CHAIN_TOKENS = 64;
 export const MAX_PERMITS = 1_000_000;
 export const MAX_LOCK_DELAY_MS = 60_000;
@@ -17,6 +19,8 @@ export type LockTerms = {
   readonly permits: number;
   /** How long the lock stays unavailable after the holder's lease has expired. */
   readonly delayMs: number;
+  /** The TTL that a timed lock starts with. Such a lock is exclusive, and has no delay. */
+  readonly ttlMs?: number;
 };
 
 export const PLAIN_TERMS: LockTerms = { mode: 'exclusive', weight: 1, permits: 1, delayMs: 0 };
@@ -44,4 +48,19 @@ export type LockLeaveCommand = {
   readonly onlyIfWaiting: boolean;
 };
 
-export type LockCommand = LockEnterCommand | LockLeaveCommand;
+/**
+ * Like `lockEnter`. If the request holds once this command has run, its timed hold starts: its keys move to the new lease
+ * `holdId`. A request that had to wait therefore holds under `leaseId` until its caller repeats the command.
+ */
+export type TimedEnterCommand = Omit<LockEnterCommand, 'type'> & {
+  readonly type: 'timedEnter';
+  readonly terms: { readonly ttlMs: number };
+  readonly holdId: LeaseId;
+};
+
+export type EnterCommand = LockEnterCommand | TimedEnterCommand;
+
+/** Releases the timed hold that has this lease. If it has not started, it never will. */
+export type TimedEndCommand = { readonly type: 'timedEnd'; readonly leaseId: LeaseId };
+
+export type LockCommand = EnterCommand | LockLeaveCommand | TimedEndCommand;

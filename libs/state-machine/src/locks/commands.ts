@@ -14,9 +14,12 @@ import {
 } from '../codec/fields.js';
 import type { CommandTable } from '../command-definition.js';
 import type { CommandOf, QueueSpace } from '../commands.js';
-import { LOCK_MODES, type LockCommand, type LockEnterCommand } from './command-types.js';
+import { LOCK_MODES, type EnterCommand, type LockCommand, type LockEnterCommand } from './command-types.js';
 import { executeLockEnter } from './lock-enter.js';
 import { executeQueueEnter, executeQueueEvict, executeQueueLeave } from './queue-changes.js';
+import type { ReplicatedState } from '../apply/apply-context.js';
+import { workOfEnd } from '../leases/commands.js';
+import { executeTimedEnd } from './timed-holds.js';
 
 /** Logs store indexes into this list, so never reorder it. */
 const QUEUE_SPACES = ['locks', 'elections'] as const satisfies readonly QueueSpace[];
@@ -24,7 +27,18 @@ const QUEUE_SPACES = ['locks', 'elections'] as const satisfies readonly QueueSpa
 const WAITERS_PER_WORK = 100;
 
 /** Leaving needs only the lease, so a holder that has lost its permission on the lock can still release it. */
-const needsOfLeave = ({ leaseId }: CommandOf<'queueLeave' | 'lockLeave'>): readonly Need[] => [leaseNeed(leaseId)];
+const needsOfLeave = ({ leaseId }: CommandOf<'queueLeave' | 'lockLeave' | 'timedEnd'>): readonly Need[] => [
+  leaseNeed(leaseId),
+];
+
+const needsOfEnter = ({ names, leaseId }: EnterCommand): readonly Need[] => [
+  ...names.map((name) => queueNeed('lock', 'locks', name)),
+  leaseNeed(leaseId),
+];
+
+/** With a call chain, the deadlock search may visit every waiter. */
+const workOfEnter = ({ names, chain }: EnterCommand, { queues }: ReplicatedState): number =>
+  names.length + queues.waiterCount / (chain.length > 0 ? 1 : WAITERS_PER_WORK);
 
 export const LOCK_COMMANDS: CommandTable<'queueEnter' | 'queueLeave' | 'queueEvict' | LockCommand['type']> = {
   queueEnter: {
@@ -87,14 +101,41 @@ export const LOCK_COMMANDS: CommandTable<'queueEnter' | 'queueLeave' | 'queueEvi
   lockEnter: {
     tag: 32,
     since: BEHAVIOURS.clusterVersion,
-    needs: ({ names, leaseId }) => [...names.map((name) => queueNeed('lock', 'locks', name)), leaseNeed(leaseId)],
+    needs: needsOfEnter,
     audit: null,
     encode: encodeLockEnter,
     decode: decodeLockEnter,
     execute: executeLockEnter,
-    // With a call chain, the deadlock search may visit every waiter.
-    work: ({ names, chain }, { queues }) =>
-      names.length + queues.waiterCount / (chain.length > 0 ? 1 : WAITERS_PER_WORK),
+    work: workOfEnter,
+  },
+  timedEnter: {
+    tag: 34,
+    since: BEHAVIOURS.timedLocks,
+    needs: needsOfEnter,
+    audit: null,
+    encode: (sink, command) => {
+      encodeLockEnter(sink, command);
+      sink.varint(command.terms.ttlMs);
+      sink.leaseId(command.holdId);
+    },
+    decode: (source) => {
+      const enter = decodeLockEnter(source);
+      const terms = Object.assign(enter.terms, { ttlMs: source.varint() });
+      const { leaseId, caller, chain, names, wait, value } = enter;
+      return { type: 'timedEnter', leaseId, caller, terms, chain, names, wait, value, holdId: source.leaseId() };
+    },
+    execute: executeLockEnter,
+    work: workOfEnter,
+  },
+  timedEnd: {
+    tag: 35,
+    since: BEHAVIOURS.timedLocks,
+    needs: needsOfLeave,
+    audit: null,
+    encode: (sink, { leaseId }) => sink.leaseId(leaseId),
+    decode: (source) => ({ type: 'timedEnd', leaseId: source.leaseId() }),
+    execute: (context, command) => new Unfinished(executeTimedEnd(context, command)),
+    work: workOfEnd,
   },
   lockLeave: {
     tag: 33,
@@ -125,7 +166,7 @@ function encodeQueue(sink: ByteSink, queue: { readonly space: QueueSpace; readon
   sink.text(queue.name);
 }
 
-function encodeLockEnter(sink: ByteSink, command: LockEnterCommand): void {
+function encodeLockEnter(sink: ByteSink, command: EnterCommand): void {
   sink.leaseId(command.leaseId);
   sink.text(command.caller);
   const { terms, chain } = command;

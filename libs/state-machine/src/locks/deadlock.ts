@@ -1,4 +1,4 @@
-import type { LockEnterCommand, LockTerms } from './command-types.js';
+import { FIRST_MAX_LOCK_NAMES, type EnterCommand, type LockTerms } from './command-types.js';
 import { canJoin } from './queue-holders.js';
 import { termsOf, type QueueEntry, type LockRequest } from './queue.js';
 import type { Queues } from './queues.js';
@@ -21,20 +21,23 @@ type QueueModel = { readonly holders: readonly BlockedHolder[]; readonly waiters
  * queues are first played forward, with every holder releasing as soon as it can. Only a request that is still not
  * served is deadlocked.
  */
-export function findDeadlock(queues: Queues, command: LockEnterCommand): readonly string[] | null {
+export function findDeadlock(queues: Queues, command: EnterCommand): readonly string[] | null {
   return command.chain.length === 0 ? null : new DeadlockSearch(queues, command).run();
 }
 
+/** A step covers as many names as a request could have at first, so the search of an old entry keeps its result. */
+const extraSteps = ({ names }: Waiter): number => Math.ceil(names.length / FIRST_MAX_LOCK_NAMES) - 1;
+
 class DeadlockSearch {
   readonly #queues: Queues;
-  readonly #command: LockEnterCommand;
+  readonly #command: EnterCommand;
   readonly #newcomer: Waiter;
   readonly #names: Set<string>;
   readonly #models = new Map<string, QueueModel>();
   readonly #waiters = new Map<LockRequest, Waiter>();
   #steps = 0;
 
-  constructor(queues: Queues, command: LockEnterCommand) {
+  constructor(queues: Queues, command: EnterCommand) {
     this.#queues = queues;
     this.#command = command;
     this.#newcomer = { terms: command.terms, names: command.names, isServed: false };
@@ -86,6 +89,7 @@ class DeadlockSearch {
     if (known !== undefined) return known;
     const waiter = { terms: request.terms, names: request.entries.map(({ id }) => id.name), isServed: false };
     this.#waiters.set(request, waiter);
+    this.#steps += extraSteps(waiter);
     for (const name of waiter.names) this.#names.add(name);
     return waiter;
   }
@@ -101,6 +105,7 @@ class DeadlockSearch {
   #serve(waiter: Waiter | undefined): boolean {
     this.#steps += 1;
     if (waiter === undefined || waiter.isServed || this.#isExhausted) return false;
+    this.#steps += extraSteps(waiter);
     if (waiter.names.some((name) => this.#blockers(waiter, name).length > 0)) return false;
     waiter.isServed = true;
     for (const name of waiter.names) this.#models.get(name)?.waiters.pop();

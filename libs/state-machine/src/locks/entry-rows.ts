@@ -3,8 +3,7 @@ import type { LeaseId } from '../ids.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
-import { LOCK_MODES } from './command-types.js';
-import { modeAt, NUMBER_BYTES, numberAt, numbersValue } from './lock-rows.js';
+import { kindAt, NUMBER_BYTES, numberAt, numberOfKind, numbersValue } from './lock-rows.js';
 import type { QueueEntry, LockRequest } from './queue.js';
 
 /**
@@ -23,8 +22,8 @@ function entryRow(key: string, details: EntryDetails): StateRowChange {
   const { request, granted } = details;
   const numbers = [granted?.revision ?? 0, granted?.atMs ?? 0];
   if (request !== null) {
-    const { mode, weight, permits, delayMs } = request.terms;
-    numbers.push(LOCK_MODES.indexOf(mode), weight, permits, delayMs, request.lockCount, ...request.chain);
+    const { weight, permits, delayMs } = request.terms;
+    numbers.push(numberOfKind(request.terms), weight, permits, delayMs, request.lockCount, ...request.chain);
   }
   return { key: namedKey(SECTIONS.lockEntries, key), value: hasRow(details) ? numbersValue(numbers) : null };
 }
@@ -103,7 +102,7 @@ export class RestoredEntries {
 
 function decodeRequest(value: Uint8Array, attachedTo: LeaseId): LockRequest {
   const terms = {
-    mode: modeAt(value, 2),
+    ...kindAt(value, 2),
     weight: numberAt(value, 3),
     permits: numberAt(value, 4),
     delayMs: numberAt(value, 5),

@@ -2,7 +2,8 @@ import type { QueueSpace } from '../commands.js';
 import type { KeyIndex } from '../mvcc/key-index.js';
 import { KeyMap } from '../mvcc/key-map.js';
 import { QueueReader } from './queue-reader.js';
-import { Queue, type QueueEntry } from './queue.js';
+import { Queue, type LockRequest, type QueueEntry } from './queue.js';
+import type { LeaseId } from '../ids.js';
 
 /** A queue that changed after the freeze. It is rebuilt on demand from `live` and the entries that have `left`. */
 type ChangedQueue = { readonly live: Queue; readonly left: QueueEntry[]; rebuilt: Queue | null };
@@ -19,6 +20,7 @@ export class FrozenQueues extends QueueReader {
     locks: new KeyMap(),
     elections: new KeyMap(),
   };
+  readonly #endedHolds = new Map<LeaseId, LockRequest>();
 
   constructor(
     private readonly live: QueueReader,
@@ -40,6 +42,14 @@ export class FrozenQueues extends QueueReader {
     if ('id' in changed) return queueOf([changed]);
     changed.rebuilt ??= this.#rebuild(changed);
     return changed.rebuilt;
+  }
+
+  timedRequest(holdId: LeaseId): LockRequest | null {
+    return this.#endedHolds.get(holdId) ?? this.live.timedRequest(holdId);
+  }
+
+  willEndHold(request: LockRequest): void {
+    this.#endedHolds.set(request.attachedTo, request);
   }
 
   willEnter(space: QueueSpace, name: string): void {

@@ -3,8 +3,8 @@ import type { RevisionEvents } from '../events.js';
 import { contentOf } from '../mvcc/stored-record.js';
 import { copyValue, lengthOfValue, NO_VALUE, packValue, readValue, type StoredValue } from '../mvcc/stored-value.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
-import { LOCK_MODES, type LockTerms } from './command-types.js';
-import { modeAt, NUMBER_BYTES, numberAt, numbersValue } from './lock-rows.js';
+import type { LockTerms } from './command-types.js';
+import { kindAt, NUMBER_BYTES, numberAt, numberOfKind, numbersValue } from './lock-rows.js';
 import { parseLockKey, queueKey, type QueueEntryId } from './queue-key.js';
 import { termsOf, type QueueEntry } from './queue.js';
 
@@ -21,6 +21,8 @@ export type Hold = {
   readonly entryId: QueueEntryId;
   readonly mode: LockTerms['mode'];
   readonly weight: number;
+  /** The TTL that a timed hold started with. */
+  readonly ttlMs?: number;
   readonly fencingToken: number;
   readonly fromRevision: number;
   readonly fromMs: number;
@@ -34,8 +36,8 @@ export const valueOfHold = (hold: Hold): Uint8Array => readValue(hold.content);
 
 export function holdOf(entry: QueueEntry, end: RevisionEvents, reason: EndReason): Hold {
   const { id: entryId, record, granted } = entry;
-  const { mode, weight } = termsOf(entry);
-  return {
+  const { mode, weight, ttlMs } = termsOf(entry);
+  const hold: Hold = {
     entryId,
     mode,
     weight,
@@ -47,13 +49,14 @@ export function holdOf(entry: QueueEntry, end: RevisionEvents, reason: EndReason
     reason,
     content: keptValue(contentOf(record)),
   };
+  return ttlMs === undefined ? hold : Object.assign(hold, { ttlMs });
 }
 
 /** The layout is in rows/state-rows.ts. */
 export function encodeHold(hold: Hold): Uint8Array {
   const { fromRevision, fromMs, weight, fencingToken, untilRevision, untilMs, content } = hold;
   const key = queueKey(hold.entryId);
-  const mode = LOCK_MODES.indexOf(hold.mode);
+  const mode = numberOfKind(hold);
   const reason = END_REASONS.indexOf(hold.reason);
   const numbers = [fromRevision, fromMs, mode, weight, fencingToken, untilRevision, untilMs, reason, key.length];
   const value = numbersValue(numbers, key.length + lengthOfValue(content));
@@ -70,7 +73,7 @@ export function decodeHold(value: Uint8Array): Hold {
   checkRows(entryId !== null && reason !== undefined, 'a row of the lock history is invalid');
   return {
     entryId,
-    mode: modeAt(value, 2),
+    ...kindAt(value, 2),
     weight: numberAt(value, 3),
     fencingToken: numberAt(value, 4),
     fromRevision: numberAt(value, 0),

@@ -4,27 +4,31 @@ import { finish } from '../apply/steps.js';
 import { at } from '../at.js';
 import { isOverQuota } from '../cluster/quota.js';
 import { key, revision, type Key } from '../ids.js';
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES, MIN_LEASE_TTL_MS } from '../limits.js';
+import { MAX_KEY_BYTES, MAX_LEASE_TTL_MS, MAX_VALUE_BYTES, MIN_LEASE_TTL_MS } from '../limits.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { findDeadlock } from './deadlock.js';
 import {
   DEFAULT_CALLER,
+  FIRST_MAX_LOCK_NAMES,
   MAX_CHAIN_TOKENS,
   MAX_LOCK_DELAY_MS,
   MAX_LOCK_NAMES,
   MAX_PERMITS,
-  type LockEnterCommand,
+  type EnterCommand,
 } from './command-types.js';
 import { queueKey, type QueueEntryId } from './queue-key.js';
 import { isDelayed, termsOf, type QueueEntry, type LockRequest } from './queue.js';
+import { BEHAVIOURS } from '../behaviour-flags.js';
+import { grantHoldLease, startHold } from './timed-holds.js';
 
 const CALLER = /^[\w-]+$/;
 
-export function executeLockEnter(context: ApplyContext, command: LockEnterCommand): Outcome {
+export function executeLockEnter(context: ApplyContext, command: EnterCommand): Outcome {
   const { keySpace, leases, queues, hash } = context.state;
   const { names, leaseId, caller, terms, chain, value } = command;
-  if (!isWellFormed(command)) return refusal('MALFORMED');
+  const maxNames = context.behaviour >= BEHAVIOURS.timedLocks ? MAX_LOCK_NAMES : FIRST_MAX_LOCK_NAMES;
+  if (names.length > maxNames || !isWellFormed(command)) return refusal('MALFORMED');
   const ids = (names.length > 1 ? [...names].sort() : names).map((name): QueueEntryId => ({
     space: 'locks',
     name,
@@ -38,28 +42,36 @@ export function executeLockEnter(context: ApplyContext, command: LockEnterComman
   if (outcome !== null) return outcome;
 
   const request: LockRequest = { terms, chain, lockCount: keys.length, entries: [], attachedTo: leaseId };
+  if (command.type === 'timedEnter') {
+    const isFree = names.every((name) => queues.queue('locks', name) === null);
+    const refused = isFree ? grantHoldLease(context, command, request) : null;
+    if (refused !== null) return refused;
+    hash.mixNumber(command.terms.ttlMs);
+  }
   hash.mixText(terms.mode);
   hash.mixNumber(terms.weight);
   hash.mixNumber(terms.permits);
   hash.mixNumber(terms.delayMs);
   for (const token of chain) hash.mixNumber(token);
   queues.expect(request, ids);
-  for (const each of keys) keySpace.put(each, { content: value, leaseId }, context.proposedAtMs);
+  for (const each of keys) keySpace.put(each, { content: value, leaseId: request.attachedTo }, context.proposedAtMs);
   finish(commitRevision(context));
   return outcomeOf(context, at(request.entries, 0));
 }
 
-function isWellFormed({ names, caller, chain, terms }: LockEnterCommand): boolean {
-  const { mode, weight, permits, delayMs } = terms;
-  if (names.length === 0 || names.length > MAX_LOCK_NAMES || names.includes('')) return false;
+function isWellFormed({ names, caller, chain, terms }: EnterCommand): boolean {
+  const { mode, weight, permits, delayMs, ttlMs } = terms;
+  if (names.length === 0 || names.includes('')) return false;
   if (names.length > 1 && (mode !== 'exclusive' || new Set(names).size < names.length)) return false;
   if (weight < 1 || weight > permits || permits > (mode === 'semaphore' ? MAX_PERMITS : 1)) return false;
   if (delayMs !== 0 && (delayMs < MIN_LEASE_TTL_MS || delayMs > MAX_LOCK_DELAY_MS)) return false;
+  if (ttlMs !== undefined && (mode !== 'exclusive' || delayMs !== 0)) return false;
+  if (ttlMs !== undefined && (ttlMs < MIN_LEASE_TTL_MS || ttlMs > MAX_LEASE_TTL_MS)) return false;
   return chain.length <= MAX_CHAIN_TOKENS && CALLER.test(caller);
 }
 
 /** Handles a repeated request, in which one of the caller's keys already exists. Returns null for a new request. */
-function outcomeOfRetry(context: ApplyContext, command: LockEnterCommand, keys: readonly Key[]): Outcome | null {
+function outcomeOfRetry(context: ApplyContext, command: EnterCommand, keys: readonly Key[]): Outcome | null {
   const { keySpace, queues } = context.state;
   const existing = keys.find((each) => keySpace.get(each) !== null);
   if (existing === undefined) return null;
@@ -69,18 +81,20 @@ function outcomeOfRetry(context: ApplyContext, command: LockEnterCommand, keys: 
   if (mode === command.terms.mode && permits !== command.terms.permits)
     return refusal('PERMITS_MISMATCH', revision(permits));
   if (!isSameRequest(entry, command)) return refusal('LOCK_TERMS_DIFFER');
+  if (command.type === 'timedEnter' && entry.holding && entry.request !== null)
+    return startHold(context, command, entry.request) ?? outcomeOf(context, entry);
   const blocker = entry.request?.entries.find(({ isAdmitted }) => !isAdmitted)?.queue.head ?? null;
   if (command.wait || blocker === null) return outcomeOf(context, entry);
   return { type: 'held', revision: keySpace.revision, holder: describe(blocker) };
 }
 
-function isSameRequest({ request }: QueueEntry, { names, terms }: LockEnterCommand): boolean {
+function isSameRequest({ request }: QueueEntry, { names, terms }: EnterCommand): boolean {
   if (request?.lockCount !== names.length || !request.entries.every(({ id }) => names.includes(id.name))) return false;
-  const { mode, weight, delayMs } = request.terms;
-  return mode === terms.mode && weight === terms.weight && delayMs === terms.delayMs;
+  const { mode, weight, delayMs, ttlMs } = request.terms;
+  return mode === terms.mode && weight === terms.weight && delayMs === terms.delayMs && ttlMs === terms.ttlMs;
 }
 
-function refuseEntry({ state }: ApplyContext, command: LockEnterCommand): Outcome | null {
+function refuseEntry({ state }: ApplyContext, command: EnterCommand): Outcome | null {
   const { keySpace, queues } = state;
   const { leaseId, caller, terms } = command;
   let blocker: QueueEntry | null = null;

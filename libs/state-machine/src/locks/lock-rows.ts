@@ -1,5 +1,6 @@
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import { LOCK_MODES, type LockTerms } from './command-types.js';
+import { MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
 
 export const NUMBER_BYTES = 8;
 const TWO_POW_32 = 2 ** 32;
@@ -24,9 +25,16 @@ export function numberAt(value: Uint8Array, index: number): number {
   return number;
 }
 
+type Kind = Pick<LockTerms, 'mode' | 'ttlMs'>;
+
+/** A timed lock is always exclusive, so its TTL takes the place of the mode. Every TTL is above every mode's number. */
+export const numberOfKind = ({ mode, ttlMs }: Kind): number => ttlMs ?? LOCK_MODES.indexOf(mode);
+
 /** @throws CorruptStateRows */
-export function modeAt(value: Uint8Array, index: number): LockTerms['mode'] {
-  const mode = LOCK_MODES[numberAt(value, index)];
+export function kindAt(value: Uint8Array, index: number): Kind {
+  const number = numberAt(value, index);
+  if (number >= MIN_LEASE_TTL_MS && number <= MAX_LEASE_TTL_MS) return { mode: 'exclusive', ttlMs: number };
+  const mode = LOCK_MODES[number];
   checkRows(mode !== undefined, 'a lock row has an unknown mode');
-  return mode;
+  return { mode };
 }

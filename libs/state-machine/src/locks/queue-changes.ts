@@ -7,7 +7,7 @@ import { invariant } from '../invariant.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import type { Outcome, QueueHolder } from '../outcomes.js';
 import { queueKey, type QueueEntryId } from './queue-key.js';
-import type { QueueEntry } from './queue.js';
+import { holdIdOf, type QueueEntry } from './queue.js';
 import { refusal } from '../refusal.js';
 import { isOverQuota } from '../cluster/quota.js';
 import { DEFAULT_CALLER } from './command-types.js';
@@ -47,7 +47,8 @@ export function executeQueueLeave(
       ? queues.find({ space: 'locks', name: command.name, leaseId: command.leaseId, caller: command.caller })
       : (queues.find(command) ?? (command.onlyIfWaiting ? null : defaultCallerEntry(context, command)));
   if (entry === null) return { type: 'queueLeft', revision: keySpace.revision, left: false, fencingToken: null };
-  if (command.onlyIfWaiting && entry.holding) {
+  // A timed hold outlives the lease that this command names, and anyone may name a lease that has ended.
+  if ((command.onlyIfWaiting && entry.holding) || (entry.request !== null && holdIdOf(entry) !== null)) {
     const fencingToken = entry.record.createRevision;
     return { type: 'queueLeft', revision: keySpace.revision, left: false, fencingToken };
   }

@@ -1,9 +1,10 @@
 import type { QueueSpace } from '../commands.js';
 import type { KeyIndex } from '../mvcc/key-index.js';
 import { prefixRange, rangeAfter } from '../mvcc/key-range.js';
-import type { NamePage, QueueEntryInfo, QueueKeyDetails } from '../state-machine-api.js';
+import type { NamePage, QueueEntryInfo, QueueKeyDetails, TimedHoldInfo } from '../state-machine-api.js';
 import { queueKey, unpaddedQueueKey, type QueueEntryId } from './queue-key.js';
-import { isDelayed, termsOf, type Queue, type QueueEntry } from './queue.js';
+import { holdIdOf, isDelayed, termsOf, type LockRequest, type Queue, type QueueEntry } from './queue.js';
+import type { LeaseId } from '../ids.js';
 
 /** Lookups in the queues of locks and elections. */
 export abstract class QueueReader {
@@ -13,6 +14,23 @@ export abstract class QueueReader {
   abstract queue(space: QueueSpace, name: string): Queue | null;
 
   abstract entry(key: string): QueueEntry | null;
+
+  /** In a frozen view, the request's hold may have started later. */
+  abstract timedRequest(holdId: LeaseId): LockRequest | null;
+
+  /** The first entry of the timed hold that has this lease. */
+  timedEntry(holdId: LeaseId): QueueEntry | null {
+    const key = this.timedRequest(holdId)?.entries[0]?.record.key;
+    const entry = key === undefined ? null : this.entry(key);
+    return entry?.record.leaseId === holdId ? entry : null;
+  }
+
+  timedHold(holdId: LeaseId): TimedHoldInfo | null {
+    const entry = this.timedEntry(holdId);
+    if (entry === null || entry.request === null) return null;
+    const { createRevision: fencingToken, modRevision: revision } = entry.record;
+    return { names: entry.request.entries.map(({ id }) => id.name), fencingToken, revision };
+  }
 
   /** The front of the queue: a holder, or a request for several locks that waits for another of them. */
   holder(space: QueueSpace, name: string): QueueEntry | null {
@@ -50,6 +68,7 @@ export abstract class QueueReader {
     return {
       caller: entry.id.caller,
       terms: termsOf(entry),
+      holdId: holdIdOf(entry),
       fencingToken: entry.record.createRevision,
       grantedAtMs: entry.granted?.atMs ?? null,
     };

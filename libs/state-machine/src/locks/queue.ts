@@ -11,7 +11,7 @@ export type LockRequest = {
   readonly lockCount: number;
   /** In the order of their names. */
   readonly entries: QueueEntry[];
-  /** The requester's lease, or the lease that counts the lock delay once that one has expired. */
+  /** The requester's lease, or the lease that counts its lock delay or its timed hold. */
   attachedTo: LeaseId;
 };
 
@@ -40,7 +40,12 @@ export type QueueEntry = {
 export const termsOf = (entry: QueueEntry): LockTerms => entry.request?.terms ?? PLAIN_TERMS;
 
 /** Whether the holder's lease has expired, so that the entry only blocks others until the lock delay ends. */
-export const isDelayed = ({ record, id }: QueueEntry): boolean => record.leaseId !== id.leaseId;
+export const isDelayed = ({ record, id, request }: QueueEntry): boolean =>
+  record.leaseId !== id.leaseId && request?.terms.ttlMs === undefined;
+
+/** The lease of the entry's timed hold; null if it has none, or none yet. */
+export const holdIdOf = ({ record, id, request }: QueueEntry): LeaseId | null =>
+  request?.terms.ttlMs === undefined || record.leaseId === id.leaseId ? null : record.leaseId;
 
 /** The entries of one queue in the order of their `createRevision`. A linked list, so that any entry leaves in O(1). */
 export class Queue {

@@ -14,7 +14,7 @@ import { FrozenQueues } from './frozen-queues.js';
 import { NestedWaits } from './nested-waits.js';
 import { parseLockKey, entryIdOfKey, queueKey, unpaddedQueueKey, type QueueEntryId } from './queue-key.js';
 import { QueueReader } from './queue-reader.js';
-import { isDelayed, Queue, type QueueEntry, type LockRequest } from './queue.js';
+import { holdIdOf, isDelayed, Queue, type QueueEntry, type LockRequest } from './queue.js';
 
 const NO_ENTRIES: readonly QueueEntry[] = [];
 const NO_GRANTS: readonly QueueGrant[] = [];
@@ -28,6 +28,9 @@ const NO_GRANTS: readonly QueueGrant[] = [];
 export class Queues extends QueueReader {
   readonly nestedWaits = new NestedWaits();
   readonly restoredEntries = new RestoredEntries();
+  /** The leases of the timed holds that have lost a key in this command. */
+  readonly endedHolds: LeaseId[] = [];
+  readonly #timedHolds = new Map<LeaseId, LockRequest>();
   readonly #changedRows = new ChangedEntries();
   #entering: { readonly request: LockRequest | null; readonly ids: readonly QueueEntryId[] } | null = null;
   /** Requests for several locks that lost a key in this revision. */
@@ -55,6 +58,10 @@ export class Queues extends QueueReader {
     return this.#groupedCount;
   }
 
+  get hasTimedHolds(): boolean {
+    return this.#timedHolds.size > 0;
+  }
+
   /** Whether `settle` has more to do for the last revision. */
   get isUnsettled(): boolean {
     return this.#touched.length > 0;
@@ -79,6 +86,10 @@ export class Queues extends QueueReader {
 
   entry(key: string): QueueEntry | null {
     return this.#entries.get(key) ?? null;
+  }
+
+  timedRequest(holdId: LeaseId): LockRequest | null {
+    return this.#timedHolds.get(holdId) ?? null;
   }
 
   /** The lease's second entry in the same queue, whose key differs only in the leading zeros of the lease id. */
@@ -112,6 +123,7 @@ export class Queues extends QueueReader {
     if (record !== null && leaseId === (entry.request?.attachedTo ?? entry.id.leaseId)) {
       this.#frozen?.willChange(entry);
       entry.record = record;
+      if (this.#indexHold(entry)) return null;
     } else this.#leave(key, entry);
     return endsHold ? entry : null;
   }
@@ -246,8 +258,18 @@ export class Queues extends QueueReader {
     const entry = queue.append(id, record, request);
     this.#entries.set(record.key, entry);
     this.#touch(queue);
-    if (request?.entries.push(entry) === 1) this.nestedWaits.add(request);
+    if (request?.entries.push(entry) === 1) {
+      this.nestedWaits.add(request);
+      this.#indexHold(entry);
+    }
     return entry;
+  }
+
+  /** Returns false if the entry has no timed hold. */
+  #indexHold(entry: QueueEntry): boolean {
+    const holdId = holdIdOf(entry);
+    if (holdId !== null && entry.request !== null) this.#timedHolds.set(holdId, entry.request);
+    return holdId !== null;
   }
 
   #leave(key: string, entry: QueueEntry): void {
@@ -258,6 +280,11 @@ export class Queues extends QueueReader {
     if (hasRow(entry)) this.#changedRows.deleted(key);
     if (request !== null) this.nestedWaits.delete(request);
     if (request !== null && request.lockCount > 1) this.#broken.add(request);
+    if (request?.terms.ttlMs !== undefined && this.#timedHolds.get(request.attachedTo) === request) {
+      this.#frozen?.willEndHold(request);
+      this.#timedHolds.delete(request.attachedTo);
+      this.endedHolds.push(request.attachedTo);
+    }
     queue.remove(entry);
     this.#entries.delete(key);
     if (queue.size > 0) return this.#touch(queue);

@@ -73,6 +73,8 @@ export class LeasePreview {
   ttlMsOf(leaseId: LeaseId): number | null {
     const lease = this.#machine.lease(leaseId);
     if (lease === null || !this.#isUsable || this.#doubted.has(leaseId)) return null;
+    // A timed hold also ends with its key.
+    if (lease.isHold === true) return null;
     return lease.remainingTtlMs === null ? lease.ttlMs : null;
   }
 

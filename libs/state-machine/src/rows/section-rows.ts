@@ -35,7 +35,7 @@ export type StateMeta = {
 };
 
 /** The contents of a lease's row. */
-export type LeaseTerms = { readonly ttlMs: number; readonly remainingTtlMs: number | null };
+export type LeaseTerms = { readonly ttlMs: number; readonly remainingTtlMs: number | null; readonly isHold?: boolean };
 
 export function metaRow(meta: StateMeta): StateRow {
   const gaps = (meta.gaps ?? []).filter(({ to }) => to > meta.compactRevision);
@@ -127,10 +127,13 @@ export function outcomePrefix(leaseId: LeaseId, sequence: number): Uint8Array {
   return writer.finish();
 }
 
-export function leaseValue({ ttlMs, remainingTtlMs }: LeaseTerms): Uint8Array {
-  const writer = new ByteWriter(remainingTtlMs === null ? NUMBER_BYTES : 2 * NUMBER_BYTES);
+const HOLD_MARK = 1;
+
+export function leaseValue({ ttlMs, remainingTtlMs, isHold = false }: LeaseTerms): Uint8Array {
+  const writer = new ByteWriter((remainingTtlMs === null ? NUMBER_BYTES : 2 * NUMBER_BYTES) + Number(isHold));
   writer.uint64(ttlMs);
   if (remainingTtlMs !== null) writer.uint64(remainingTtlMs);
+  if (isHold) writer.byte(HOLD_MARK);
   return writer.finish();
 }
 
@@ -138,7 +141,8 @@ export function leaseValue({ ttlMs, remainingTtlMs }: LeaseTerms): Uint8Array {
 export const decodeLeaseValue = (value: Uint8Array): LeaseTerms =>
   decodeWhole(value, (source) => ({
     ttlMs: source.uint64(),
-    remainingTtlMs: source.remaining === 0 ? null : source.uint64(),
+    remainingTtlMs: source.remaining <= 1 ? null : source.uint64(),
+    ...(source.remaining === 1 && value.at(-1) === HOLD_MARK && { isHold: source.byte() === HOLD_MARK }),
   }));
 
 export function leaseIdValue(leaseId: LeaseId): Uint8Array {

@@ -11,7 +11,7 @@
  *   lanes of the state hash (4 + 4). Format 2 adds: 41 `readableFrom` (8). Format 3, from cluster version 9 on, adds
  *   to that: 49… the revisions before and after each jump (8 + 8).
  * - 2, lease. Key: lease id (8).
- *   Value: 0 TTL in ms (8), 8 remaining TTL in ms (8, or missing).
+ *   Value: 0 TTL in ms (8), 8 remaining TTL in ms (8, or missing). The lease of a timed hold ends with the byte 1.
  * - 3, ended lease. Key: number (8), oldest lowest.
  *   Value: 0 lease id (8).
  * - 4, version of a key. Key: modRevision (8), bytes of the key.
@@ -28,6 +28,7 @@
  * - 10, lock entry. Key: bytes of the queue key.
  *   Value, 8 bytes each: 0 revision of the grant (0 while waiting), 8 its time in ms. A `LockRequest` adds: 16 mode, 24
  *   weight, 32 permits, 40 delay in ms, 48 number of locks, 56… tokens of its call chain.
+ *   From cluster version 9 on, a mode of 100 or more is the TTL in ms of a timed lock.
  * - 11, finished hold. Key: number (8), oldest lowest.
  *   Value, 8 bytes each: 0 to 24 as in section 10, 32 fencing token, 40 revision of the end, 48 its time in ms,
  *   56 reason, 64 length of the queue key. From 72: that key, then its value.

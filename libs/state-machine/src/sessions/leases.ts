@@ -7,7 +7,7 @@ import { NumberedList, type Numbered } from '../mvcc/numbered-list.js';
 import type { LeaseTerms } from '../rows/section-rows.js';
 import type { LeaseInfo } from '../state-machine-api.js';
 
-type Lease = { readonly ttlMs: number; remainingTtlMs: number | null; readonly keys: Set<Key> };
+type Lease = { ttlMs: number; remainingTtlMs: number | null; readonly isHold: boolean; readonly keys: Set<Key> };
 
 /** The leases before an unfinished entry. */
 type Frozen = {
@@ -88,10 +88,10 @@ export class Leases {
     return this.#leases.has(leaseId) || this.#ended.has(leaseId);
   }
 
-  grant(leaseId: LeaseId, ttlMs: number): void {
+  grant(leaseId: LeaseId, ttlMs: number, isHold: boolean = false): void {
     if (this.#leases.has(leaseId)) invariant(false, `lease is alive already: ${leaseId}`);
     this.#willChange(leaseId);
-    this.#leases.set(leaseId, { ttlMs, remainingTtlMs: null, keys: new Set() });
+    this.#leases.set(leaseId, { ttlMs, remainingTtlMs: null, isHold, keys: new Set() });
     this.#changedRows.created(leaseId);
   }
 
@@ -110,7 +110,7 @@ export class Leases {
     return this.#leases.get(leaseId)?.keys.size ?? 0;
   }
 
-  /** The TTL that the lease was granted with; null if it is not live. */
+  /** Null if the lease is not live. */
   ttlMs(leaseId: LeaseId): number | null {
     return this.#leases.get(leaseId)?.ttlMs ?? null;
   }
@@ -123,6 +123,16 @@ export class Leases {
     lease.remainingTtlMs = remainingTtlMs;
     this.#changedRows.changed(leaseId);
     return true;
+  }
+
+  /** Sets the TTL, and clears the remaining TTL. */
+  retime(leaseId: LeaseId, ttlMs: number): void {
+    const lease = this.#leases.get(leaseId);
+    invariant(lease !== undefined, `new TTL for a lease that is not alive: ${leaseId}`);
+    this.#willChange(leaseId);
+    lease.ttlMs = ttlMs;
+    lease.remainingTtlMs = null;
+    this.#changedRows.changed(leaseId);
   }
 
   attach(leaseId: LeaseId, key: Key): void {
@@ -179,7 +189,9 @@ export class Leases {
 
   #terms(leaseId: LeaseId): LeaseTerms | null {
     const lease = this.#leases.get(leaseId);
-    return lease === undefined ? null : { ttlMs: lease.ttlMs, remainingTtlMs: lease.remainingTtlMs };
+    return lease === undefined
+      ? null
+      : { ttlMs: lease.ttlMs, remainingTtlMs: lease.remainingTtlMs, isHold: lease.isHold };
   }
 
   #willChange(leaseId: LeaseId): void {
@@ -206,6 +218,7 @@ const describe = (leaseId: LeaseId, lease: Lease, list: (keys: ReadonlySet<Key>)
   leaseId,
   ttlMs: lease.ttlMs,
   remainingTtlMs: lease.remainingTtlMs,
+  isHold: lease.isHold || undefined,
   // Sorted, because insertion order differs on a node restored from a snapshot. Sorted lazily, because a lease may have
   // a million keys and a new leader reads all leases at once.
   get keys() {

@@ -25,3 +25,8 @@ export function lockLeave(name: string, number: number, caller: string = 'c', on
 }
 
 export const expire = (leaseId: LeaseId): Command => ({ type: 'leaseExpire', leaseId, lessorTerm: 1 });
+
+export function timedEnter(names: string, leaseNumber: number, holdNumber: number, ttlMs: number = 5_000): Command {
+  const enter = lockEnter(names, leaseNumber);
+  return { ...enter, type: 'timedEnter', terms: { ...enter.terms, ttlMs }, holdId: lease(holdNumber) };
+}

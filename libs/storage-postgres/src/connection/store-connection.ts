@@ -27,6 +27,7 @@ import { isShared, prepareSession, type Session, type SessionLocator } from './s
 import { SERVER_CHANGED } from './transaction-scope.js';
 import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
 import { AddInstancesView1766600000000 } from '../migrations/1766600000000-add-instances-view.js';
+import { ShowTimedHolds1766700000000 } from '../migrations/1766700000000-show-timed-holds.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** The server cancels a statement after this long. */
@@ -132,6 +133,7 @@ export class StoreConnection {
         AddLimitedAnswers1766400000000,
         AddLockViews1766500000000,
         AddInstancesView1766600000000,
+        ShowTimedHolds1766700000000,
       ],
       migrationsTableName: MIGRATIONS_TABLE,
       installExtensions: false,

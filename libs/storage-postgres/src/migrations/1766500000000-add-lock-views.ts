@@ -45,7 +45,7 @@ const LOCK_VERSION = `
     AND (parts[3] IS NOT NULL OR parts[2] IN (v.lease, ltrim(v.lease, '0')))`;
 
 /** A key with a caller stands in the queue only if it has an entry row, which also tells whether it was granted. */
-const LOCK_REQUESTS = String.raw`
+export const LOCK_REQUESTS = String.raw`
   CREATE VIEW latchkey.lock_requests AS
   SELECT r.name,
          CASE WHEN r.attached_to <> r.lease THEN 'delayed' WHEN r.granted THEN 'held' ELSE 'waiting' END AS state,

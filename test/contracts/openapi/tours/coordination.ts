@@ -11,9 +11,13 @@ export async function tourLeases(api: CheckedApi): Promise<void> {
   await api.ok('putKey', { key: 'leased', lease: id, body: { value: '' } });
   await api.ok('listLeases');
   await api.ok('listInstances');
+  const body = { ttlMs: LONG_MS / 2 };
+  expect(await api.ok('setLeaseTtl', { id, body })).toMatchObject(body);
+  expect(await api.ok('keepLeaseAlive', { id })).toMatchObject(body);
   const operations = ['getLease', 'keepLeaseAlive', 'revokeLease'];
   for (const operation of operations) await api.ok(operation, { id });
   for (const operation of operations) await api.fails('LEASE_NOT_FOUND', operation, { id });
+  await api.fails('LEASE_NOT_FOUND', 'setLeaseTtl', { id, body });
   await api.fails('LEASE_EXISTS', 'grantLease', { body: { id, ttlMs: LONG_MS } });
 }
 

@@ -56,6 +56,11 @@ export function leaseRules({ name, lease: own, foreignLease }: Scene): readonly 
   const uses = (lease: string): readonly Call[] => [
     binary({ op: 'leaseKeepAlive', id: lease }),
     binary({ op: 'leaseInfo', id: lease }),
+    binary({ op: 'leaseRetime', id: lease }),
+    binary({ op: 'holdInfo', id: lease }),
+    binary({ op: 'holdRelease', id: lease }),
+    binary({ op: 'watchHold', id: lease }),
+    http(`PUT /v1/leases/{${lease}}/ttl`, { ttlMs: 3_600_000 }),
     binary({ op: 'watchEvictions', lease }),
     binary({ op: 'instanceRegister', lease, instance: { name: 'a', host: 'b', pid: 1, version: '0', labels: {} } }),
     binary({ op: 'release', space: 'locks', name, lease }),

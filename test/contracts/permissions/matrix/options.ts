@@ -36,12 +36,13 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
   const leases = [{ value: lease }, { value: foreignLease, needs: also('admin') }];
   const tags = reading('*', `"${fencingToken}"`, '"1", "2"');
   const guarded: Needs = (requires) => (requires.includes('write config') ? [...requires, 'read lock'] : requires);
+  const holdId = `1${randomBytes(8).toString('hex').slice(1)}`;
   const isOfFolder = id.startsWith('configFolder');
   const samples: Readonly<Record<string, readonly Sample[]>> = {
     accept: plain('text/event-stream'),
     after: plain(lease),
     'action author caller comment identity reason search': plain('someone'),
-    'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision': revisions,
+    'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision unchangedSince': revisions,
     // A folder needs `plan` only to ask a running instance, which e2e/sync/services.test.ts checks.
     check: isOfFolder ? plain(true) : [{ value: true, beside: { dryRun: true }, needs: planning }],
     timeoutMs: isOfFolder
@@ -93,7 +94,8 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     rollout: plain({ stages: [] }),
     secret: plain(true, false),
     to: revisions,
-    ttlMs: plain(60_000),
+    ttlMs: id === 'acquire' ? [ofCaller(60_000, { holdId })] : plain(id === 'leaseRetime' ? 3_600_000 : 60_000),
+    holdId: [ofCaller(holdId, { ttlMs: 60_000 })],
     value: plain(id === 'acquire' ? Buffer.from('1') : '1'),
     valueBase64: [{ value: btoa('1'), beside: { value: undefined } }],
     watchId: plain('watch'),

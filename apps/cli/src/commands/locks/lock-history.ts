@@ -2,6 +2,7 @@ import type { LockHold } from '@latchkey/sdk';
 import { formatDuration } from '../../duration.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import { formatTable } from '../../output/table.js';
+import { timedText } from './timed-text.js';
 
 export function historyTable(holds: readonly LockHold[]): string {
   return formatTable<LockHold>(
@@ -12,7 +13,7 @@ export function historyTable(holds: readonly LockHold[]): string {
         cell: ({ acquiredAtMs, endedAtMs }) => formatDuration(Math.max(0, (endedAtMs ?? Date.now()) - acquiredAtMs)),
         align: 'right',
       },
-      { heading: 'END', cell: ({ endReason }) => endReason ?? 'still held' },
+      { heading: 'END', cell: (hold) => (hold.endReason ?? 'still held') + timedText(hold) },
       { heading: 'MODE', cell: ({ mode, weight }) => (weight === undefined ? mode : `weight ${weight}`) },
       { heading: 'TOKEN', cell: ({ fencingToken }) => String(fencingToken), align: 'right' },
       { heading: 'LEASE', cell: ({ lease }) => lease },

@@ -4,6 +4,7 @@ import { formatDuration } from '../../duration.js';
 import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
+import { timedText } from './timed-text.js';
 
 const REPORT_HOLDER_AFTER_MS = 1_000;
 
@@ -60,5 +61,5 @@ function heldBy(holder: Holder | null): string {
   const where = instance === null ? '' : ` (${instanceText(instance)})`;
   const since = formatDuration(holder.sinceMs);
   if (holder.delayed === true) return `in its lock delay after ${who} expired ${since} ago${where}`;
-  return `held by ${who} for ${since}${where}`;
+  return `held by ${who} for ${since}${timedText(holder)}${where}`;
 }

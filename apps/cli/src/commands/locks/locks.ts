@@ -17,6 +17,7 @@ import {
 import { globalOptions } from '../arguments/global-options.js';
 import { historyTable } from './lock-history.js';
 import { watchLocks } from './locks-watch.js';
+import { timedText } from './timed-text.js';
 
 type LocksFlags = { readonly prefix: string; readonly watch?: true; readonly history?: true };
 type Selection = ConsistencyFlag & {
@@ -100,13 +101,14 @@ function linesOf({ name, limit, holders, queue }: WireLock): readonly Line[] {
     ...holders.map((each) => ({
       ...each,
       lock: name,
-      state: (each.delayed === true ? 'lock delay' : 'held') + kindOf(each),
+      state: (each.delayed === true ? 'lock delay' : 'held') + kindOf(each) + timedText(each),
+      lease: each.holdId ?? each.lease,
       forMs: each.sinceMs,
     })),
     ...queue.map((each) => ({
       ...each,
       lock: name,
-      state: `waits, place ${each.position}${kindOf(each)}`,
+      state: `waits, place ${each.position}${kindOf(each)}${timedText(each)}`,
       fencingToken: null,
       forMs: each.waitedMs,
     })),

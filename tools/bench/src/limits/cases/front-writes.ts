@@ -5,7 +5,7 @@ import { changeSettings, keyOf } from '../sample-data.js';
 import { DAY_MS, expectCount, keyCountOf } from './write-data.js';
 
 const MAX_OWNER_NUMBERS = 2_047;
-const MAX_LOCK_NAMES = 64;
+const MAX_LOCK_NAMES = 256;
 /** Two bytes each, so that a list of them is the largest and the densest value. */
 const VALUE_SIZES = { tenfold: 1_000, limit: 262_000 };
 
@@ -23,6 +23,7 @@ export const FRONT_WRITE_CASES: readonly LimitCase[] = [
       'POST /v1/locks/-/acquire-all',
       'POST /v1/locks/{}/acquire',
       'PUT /v1/leases/{}/keepalive',
+      'PUT /v1/leases/{}/ttl',
       'POST /v1/locks/{}/release',
       'DELETE /v1/locks/{}',
       'DELETE /v1/leases/{}',
@@ -42,6 +43,7 @@ export const FRONT_WRITE_CASES: readonly LimitCase[] = [
         }
         await caller.http('POST /v1/locks/{one}/acquire', { lease, owner });
         await caller.http(`PUT /v1/leases/{${lease}}/keepalive`, { holding });
+        await caller.http(`PUT /v1/leases/{${lease}}/ttl`, { ttlMs: DAY_MS });
         await caller.http('POST /v1/locks/{one}/release', { lease });
         await caller.http(`DELETE /v1/locks/{${keyOf('l', 0)}}`);
         await caller.http(`DELETE /v1/leases/{${lease}}`);

@@ -3,7 +3,7 @@ import { waitFor } from '../../../../../test/support/wait-for.js';
 import type { Caller } from '../caller.js';
 import { times, type LimitCase } from '../limit-case.js';
 import { keyOf } from '../sample-data.js';
-import { DAY_MS, FRAME_REQUESTS, grantLease, keyCountOf, untilRemoved } from './write-data.js';
+import { DAY_MS, FRAME_REQUESTS, grantLease, keyCountOf, leaseIdOf, untilRemoved } from './write-data.js';
 
 const WAITERS_PER_CONNECTION = 8_000;
 const WAITERS = { tenfold: 1_000, limit: 100_000 };
@@ -109,15 +109,30 @@ export const LOCK_CASES: readonly LimitCase[] = [
     },
   },
   {
+    name: 'timed-holds',
+    drives: ['acquire', 'watchHold', 'holdInfo', 'leaseRetime', 'holdRelease'],
+    unit: 'holds',
+    sizes: { tenfold: 10_000, limit: 89_000 },
+    prepare: async ({ caller }, size) => {
+      const wire = await caller.wire();
+      const terms = { space: 'locks', lease: await grantLease(wire), ttlMs: DAY_MS } as const;
+      return async () => {
+        await wire.askMany(size, (at) => ({ op: 'acquire', ...terms, name: keyOf('l', at), holdId: leaseIdOf(at) }));
+        for (const op of ['watchHold', 'holdInfo', 'leaseRetime', 'holdRelease'] as const)
+          await wire.askMany(size, (at) => ({ op, id: leaseIdOf(at) }));
+      };
+    },
+  },
+  {
     name: 'frame-of-lock-alls',
     drives: ['acquire', 'release'],
-    unit: 'requests for 64 locks',
+    unit: 'requests for 256 locks',
     sizes: { tenfold: 10, limit: FRAME_REQUESTS },
     prepare: async ({ caller }, size) => {
       const wire = await caller.wire();
       const lease = await grantLease(wire);
       const placeOf = (index: number) => ({ space: 'locks', name: `${index}-0`, lease, caller: 'c' }) as const;
-      const otherNames = (index: number): string[] => times(63, (at) => `${index}-${at + 1}`);
+      const otherNames = (index: number): string[] => times(255, (at) => `${index}-${at + 1}`);
       return async () => {
         await wire.askMany(size, (at) => ({ op: 'acquire', ...placeOf(at), otherNames: otherNames(at) }), size);
         await wire.askMany(size, (at) => ({ op: 'release', ...placeOf(at) }), size);

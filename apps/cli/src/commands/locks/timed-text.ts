@@ -1,0 +1,9 @@
+import type { WireQueueEntry } from '@latchkey/contracts';
+import { formatDuration } from '../../duration.js';
+
+/** What follows the state of a timed lock, such as ` (timed, 25s left of 30s)`. Empty for other locks. */
+export function timedText({ ttlMs, remainingMs }: WireQueueEntry): string {
+  if (ttlMs === undefined) return '';
+  const left = remainingMs === undefined ? '' : `${formatDuration(remainingMs)} left of `;
+  return ` (timed, ${left}${formatDuration(ttlMs)})`;
+}

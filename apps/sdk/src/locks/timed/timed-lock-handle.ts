@@ -1,0 +1,136 @@
+import { isLeaseIdText } from '@latchkey/contracts';
+import { hasCode, InvalidArgumentError, LatchkeyError } from '../../errors/latchkey-error.js';
+import { checked, CHECKED_LATER, optionCheck, REQUIRED_FUNCTION, REQUIRED_TEXT } from '../../option-checks.js';
+import { enclosingEntries } from '../call-chain.js';
+import type { EntryRequest } from '../entry-request.js';
+import { checkAcquire, entryRequest, withoutWait, type AcquireOptions } from '../lock-handle.js';
+import { acquireNested } from '../nested-acquire.js';
+import type { QueueClient } from '../queue-client.js';
+import type { HoldState } from './hold-state.js';
+import { checkTtl, TimedHold } from './timed-hold.js';
+import type { TimedHolds } from './timed-holds.js';
+
+export type TimedLockOptions = {
+  /** How long a hold lasts from its grant: 100 to 86,400,000. */
+  readonly ttlMs: number;
+};
+
+export type TimedLockContext = {
+  readonly signal: AbortSignal;
+  readonly fencingToken: number;
+  readonly lock: TimedHold;
+};
+
+type Client = { readonly queues: QueueClient; readonly timedHolds: TimedHolds };
+
+const checkTimedLock = optionCheck<TimedLockOptions>('timedLock', { ttlMs: CHECKED_LATER });
+
+/** An exclusive lock with a time limit: `latchkey.timedLock('cart/42', { ttlMs })`. Costs nothing until it is used. */
+export class TimedLockHandle {
+  /** The first of its names. */
+  readonly name: string;
+  readonly #otherNames: readonly string[];
+  readonly #ttlMs: number;
+  readonly #client: Client;
+
+  constructor(client: Client, names: string | readonly string[], options: TimedLockOptions) {
+    const [name, ...otherNames] = new Set([names].flat());
+    if (typeof name !== 'string' || otherNames.some((other) => typeof other !== 'string'))
+      throw new InvalidArgumentError('timedLock() takes a lock name, or an array of at least one', {
+        details: { field: 'names' },
+      });
+    this.#ttlMs = checkTimedLock(options).ttlMs;
+    checkTtl('timedLock', this.#ttlMs);
+    this.name = name;
+    this.#otherNames = otherNames;
+    this.#client = client;
+  }
+
+  /**
+   * Acquires the lock, in order of arrival. The TTL starts when the wait is over.
+   * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node responds; LatchkeyError TOO_MANY or
+   * UPGRADE_REQUIRED; the signal's reason when it aborts
+   */
+  async acquire(options: AcquireOptions = {}): Promise<TimedHold> {
+    return new TimedHold(this.name, await this.#obtain(options));
+  }
+
+  /** Acquires the lock if it is free now, and otherwise returns null. */
+  async tryAcquire(options: Omit<AcquireOptions, 'waitMs'> = {}): Promise<TimedHold | null> {
+    try {
+      return await this.acquire(withoutWait(checkAcquire(options)));
+    } catch (error) {
+      if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) return null;
+      throw error;
+    }
+  }
+
+  /**
+   * Acquires, runs, releases. The hold is not extended meanwhile: when its time is up, `signal` aborts and the next waiter gets
+   * the lock, whether or not the function has returned.
+   */
+  async run<Result>(
+    work: (context: TimedLockContext) => Promise<Result> | Result,
+    options: AcquireOptions = {},
+  ): Promise<Result> {
+    checked('run', 'work', REQUIRED_FUNCTION, work);
+    const state = await this.#obtain(options);
+    const lock = new TimedHold(this.name, state);
+    const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
+    try {
+      return await (state.around === undefined ? call() : state.around(call));
+    } finally {
+      await lock[Symbol.asyncDispose]();
+    }
+  }
+
+  /**
+   * Returns the hold with this `id`, without extending it. Null if it has ended, or is not a hold of this lock.
+   * @throws PermissionDeniedError if it belongs to another identity
+   */
+  async resume(id: string): Promise<TimedHold | null> {
+    if (!isLeaseIdText(checked('resume', 'id', REQUIRED_TEXT, id))) return null;
+    const state = await this.#client.timedHolds.resume(id, [this.name, ...this.#otherNames]).catch(this.#explain);
+    return state === null ? null : new TimedHold(this.name, state);
+  }
+
+  #obtain(options: AcquireOptions): Promise<HoldState> {
+    const { diagnostics } = this.#client.queues;
+    const kind = {
+      mode: 'exclusive' as const,
+      ttlMs: this.#ttlMs,
+      ...(this.#otherNames.length > 0 && { otherNames: this.#otherNames }),
+    };
+    const request = entryRequest(this.name, checkAcquire(options), kind);
+    return diagnostics.hasSubscribers
+      ? diagnostics.observe(request, (traced) => this.#ask(traced))
+      : this.#ask(request);
+  }
+
+  #ask(request: EntryRequest): Promise<HoldState> {
+    const { queues, timedHolds } = this.#client;
+    const chain = enclosingEntries(queues);
+    const startMs = queues.nowMs();
+    return timedHolds
+      .acquire(request, this.#ttlMs, (attempts) => {
+        const { waitMs: limitMs } = request;
+        // A request that follows a late grant has only the rest of the wait.
+        const waitMs = attempts.id !== '' && limitMs ? Math.max(1, startMs + limitMs - queues.nowMs()) : limitMs;
+        const own = { ...request, waitMs, attempts, kind: { ...request.kind, caller: queues.newCaller() } };
+        return chain.length === 0 || waitMs === 0 ? queues.acquire(own) : acquireNested(queues, own, chain, 0);
+      })
+      .catch(this.#explain);
+  }
+
+  /** A node before 0.7 refuses the operations and fields of timed locks as unknown. Their values were checked here. */
+  readonly #explain = (error: unknown): never => {
+    const isUnknown = error instanceof InvalidArgumentError && ['op', 'ttlMs', 'holdId'].includes(error.field ?? '');
+    if (!isUnknown && !hasCode(error, 'UPGRADE_REQUIRED')) throw error;
+    const needs = `${this.name}: a timed lock needs cluster version 9, and so Latchkey 0.7 on every node`;
+    if (!hasCode(error, 'UPGRADE_REQUIRED')) throw new LatchkeyError('UPGRADE_REQUIRED', needs, { cause: error });
+    throw new LatchkeyError('UPGRADE_REQUIRED', `${needs} (${error.message})`, {
+      details: error.details,
+      cause: error,
+    });
+  };
+}

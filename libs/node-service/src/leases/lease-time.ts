@@ -1,0 +1,55 @@
+// Changes and reads the time of a lease whose TTL can change.
+import type { RequestOf, ResultOf } from '@latchkey/contracts';
+import { BEHAVIOURS, leaseId } from '@latchkey/state-machine';
+import { throwIfDenied } from '../auth/denials.js';
+import { leaseNotFound } from '../requests/failures.js';
+import type { Call, HandlerParts, RunCall } from '../requests/handler.js';
+import { textOfBytes } from '../wire/key-text.js';
+import { errorOfRefused, usedBefore } from '../wire/recalled-outcome.js';
+import { WireError, wireError } from '../wire/wire-error.js';
+
+const SHORTENS_SESSION =
+  'ttlMs: this lease is the session of an SDK client, which relies on its TTL; for a timed lock, use its holdId';
+
+/** @throws WireError, ReplicaError */
+export async function retimeLease(
+  { reader, leases, config: { proposer }, readBarrier, requireUpgrade }: HandlerParts,
+  request: RequestOf<'leaseRetime'>,
+  { origin }: RunCall,
+): Promise<ResultOf<'leaseRetime'>> {
+  const { ttlMs = null, unchangedSince = null } = request;
+  const id = leaseId(request.id);
+  await requireUpgrade("changing a lease's TTL", BEHAVIOURS.timedLocks);
+  if (unchangedSince === null && ttlMs !== null) {
+    await readBarrier();
+    if (reader.instances.get(id) !== null && ttlMs < (reader.lease(id)?.ttlMs ?? 0))
+      throw wireError('INVALID_ARGUMENT', SHORTENS_SESSION, { field: 'ttlMs' });
+  }
+  const {
+    outcomes: [outcome],
+  } = await proposer.propose([{ type: 'leaseRetime', leaseId: id, ttlMs, unchangedSince }], origin);
+  if (outcome === undefined) throw new Error('a command has no outcome');
+  if (outcome.type === 'refused') throw new WireError(errorOfRefused(outcome, unchangedSince !== null));
+  if (outcome.type !== 'leaseUpdated') throw new WireError(usedBefore(outcome));
+  // The entry alone guarantees nothing: an expiry or a checkpoint that the leader decided earlier may follow it in the log.
+  const left = await leases.renew(id, () => reader.lease(id)?.ttlMs);
+  if (left === null) throw leaseNotFound();
+  return { revision: outcome.revision, id, ...left };
+}
+
+/** @throws WireError, ReplicaError */
+export async function holdInfo(
+  { reader, leases, readBarrier, requireUpgrade }: HandlerParts,
+  request: RequestOf<'holdInfo'>,
+  { guard }: Call,
+): Promise<ResultOf<'holdInfo'>> {
+  const id = leaseId(request.id);
+  await requireUpgrade('a timed lock', BEHAVIOURS.timedLocks);
+  await readBarrier();
+  throwIfDenied(guard.denial());
+  const hold = reader.timedHold(id);
+  if (hold === null) throw leaseNotFound();
+  const left = await leases.askRemaining(id, () => reader.lease(id)?.ttlMs);
+  if (left === null) throw leaseNotFound();
+  return { ...hold, id, names: hold.names.map(textOfBytes), ...left };
+}
