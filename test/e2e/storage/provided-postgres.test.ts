@@ -1,10 +1,11 @@
 // @module-tag postgres
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, chownSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
+import { connect as connectTls, TLSSocket } from 'node:tls';
 import { logIndex, nodeId, term } from '@latchkey/raft';
 import { createPostgresStores } from '@latchkey/storage-postgres';
 import { Client } from 'pg';
@@ -195,6 +196,32 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     await expect(expectToWork(urlWith('?sslmode=verify-ca'))).rejects.toThrow('cannot read sslrootcert');
     await expectToWork(urlWith('?sslmode=prefer'));
     expect(warn.mock.calls).toEqual([[expect.stringMatching(/^PGSSLROOTCERT ignored/), 'LatchkeyWarning']]);
+  });
+
+  it('binds the login to the channel, and says so if a proxy that ends TLS prevents it', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const url = urlWith('?sslmode=no-verify&channel_binding=require');
+    await expectToWork(url);
+    expect(warn).not.toHaveBeenCalled();
+
+    const [key, cert] = [join(folder, 'proxy.key'), join(folder, 'proxy.crt')];
+    const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=proxy'.split(' ');
+    execFileSync('openssl', [...request, '-keyout', key, '-out', cert], { stdio: 'ignore' });
+    const proxy = createServer((client) => {
+      const server = connect(Number(port), '127.0.0.1');
+      client.once('data', (tlsRequest) => server.write(tlsRequest));
+      server.once('data', (consent) => {
+        client.write(consent);
+        const near = new TLSSocket(client, { isServer: true, key: readFileSync(key), cert: readFileSync(cert) });
+        pipeline(near, connectTls({ socket: server, rejectUnauthorized: false }), near, () => undefined);
+      });
+    });
+    onTestFinished(() => void proxy.close());
+    const [proxyPort] = await freePorts(1);
+    await once(proxy.listen(proxyPort, '127.0.0.1'), 'listening');
+    await expectToWork(`${url}&port=${proxyPort}`);
+    expect(warn.mock.calls).toEqual([[expect.stringMatching(/^channel_binding.*only without it/), 'LatchkeyWarning']]);
   });
 
   it('works with each fix', async () => {

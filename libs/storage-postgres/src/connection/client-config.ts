@@ -26,12 +26,19 @@ export const USED_PARAMETERS: ReadonlySet<string> = new Set([
 
 /** What the address leaves out, node-postgres takes from the PG* variables and ~/.pgpass. @throws LogStoreError */
 export function clientConfig(parameters: ConnectionParameters): ClientConfig {
-  const { hostaddr, host = hostaddr, port, dbname } = parameters;
+  const {
+    hostaddr,
+    host = hostaddr,
+    port,
+    dbname,
+    channel_binding: binding = process.env['PGCHANNELBINDING'],
+  } = parameters;
   return {
     ...Object.fromEntries(Object.entries(parameters).filter(([name]) => PASSED_ON.has(name))),
     host,
     port: port === undefined ? undefined : Number(port),
     database: dbname,
+    ...(binding === 'require' && { enableChannelBinding: true }),
     // Postgres offers no TLS on a Unix socket, and libpq ignores sslmode there.
     ssl: host?.startsWith('/') === true ? false : tlsOptions(parameters),
   };

@@ -1,4 +1,5 @@
 import type { ClientConfig } from 'pg';
+import { connectBound } from './channel-binding.js';
 import { clientConfig, isTlsOptional, tlsFilesFromVariables } from './client-config.js';
 import type { ConnectionParameters } from './connection-string.js';
 import { isTlsFailure, isTlsUnsupported } from './setup-advice.js';
@@ -11,9 +12,10 @@ type Connect<Connection> = (config: ClientConfig) => Promise<Connection>;
  */
 export async function connectAsAddressed<Connection>(
   parameters: ConnectionParameters,
-  connect: Connect<Connection>,
+  open: Connect<Connection>,
   warn: (message: string) => void,
 ): Promise<Connection> {
+  const connect: Connect<Connection> = (config) => connectBound(config, open, warn);
   const { variables, withFiles } = tlsFilesFromVariables(parameters);
   try {
     return await connectOnce(withFiles, connect);

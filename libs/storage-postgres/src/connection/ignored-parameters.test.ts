@@ -34,9 +34,9 @@ describe('what a node ignores in an address', () => {
       [/statement_timeout/, /statement_timeout/],
     ],
     [`${URL}&password=a+b#c`, {}, [/"\+"/, /"#"/]],
-    ['host=db channel_binding=require', {}, [/^channel_binding .*verify-full/, /not encrypted/]],
-    [URL, { PGCHANNELBINDING: 'require', PGSSLMODE: 'required' }, [/^PGCHANNELBINDING /, /^PGSSLMODE /]],
-    [`${URL}&channel_binding=prefer&target_session_attrs=read-write`, { PGCHANNELBINDING: 'require' }, []],
+    ['host=db channel_binding=yes', {}, [/^channel_binding .*use require/, /not encrypted/]],
+    [URL, { PGCHANNELBINDING: 'required', PGSSLMODE: 'required' }, [/^PGCHANNELBINDING /, /^PGSSLMODE /]],
+    [`${URL}&channel_binding=prefer&target_session_attrs=read-write`, { PGCHANNELBINDING: 'required' }, []],
     ['postgres://lk:a#b+c@127.0.0.1/app', {}, []],
   ])('is said for %s with %j', (url, variables, patterns) => {
     expect(ignored(url, variables)).toEqual(patterns.map((pattern) => expect.stringMatching(pattern)));

@@ -15,8 +15,8 @@ const UNUSED: ReadonlyMap<string, Unused> = new Map(
   Object.entries({
     channel_binding: {
       variable: 'PGCHANNELBINDING',
-      met: ['disable', 'prefer'],
-      advice: 'the server is authenticated only by its TLS certificate, so use sslmode=verify-full',
+      met: ['disable', 'prefer', 'require'],
+      advice: 'use require or disable',
     },
     connect_timeout: { variable: 'PGCONNECT_TIMEOUT', met: ['10'], advice: 'a node waits for 10 s' },
     gssencmode: { variable: 'PGGSSENCMODE', met: ['disable', 'prefer'] },
