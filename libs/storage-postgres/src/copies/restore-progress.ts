@@ -16,6 +16,8 @@ const TABLES: readonly string[] = [
   names.ORIGIN_TABLE,
 ];
 
+const INCOMPLETE = 'the store is incomplete';
+
 const READ_TABLES = `
   SELECT name, EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisprimary) AS has_key
   FROM unnest($1::text[]) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)`;
@@ -39,11 +41,12 @@ export async function restoreProgress(client: ClientBase): Promise<'empty' | 'pa
 /** @throws LogStoreError unavailable; any error of the client */
 export async function refusePartialStore(client: ClientBase): Promise<void> {
   if ((await restoreProgress(client)) !== 'partial') return;
-  const summary = 'the store is incomplete';
-  const problem = (await hasNoRows(client))
-    ? await howToStartEmpty(client)
+  const isEmpty = await hasNoRows(client);
+  const summary = isEmpty ? `${INCOMPLETE}: ${howToStartEmpty('<the role of Latchkey>')}` : INCOMPLETE;
+  const problem = isEmpty
+    ? howToStartEmpty(await roleOf(client))
     : 'it lacks tables, primary keys or rows. Finish its restore, or run it again';
-  throw new LogStoreError('unavailable', `${summary}: ${problem}`, { summary });
+  throw new LogStoreError('unavailable', `${INCOMPLETE}: ${problem}`, { summary });
 }
 
 /** Tools that copy a schema may take the list of migrations along, which is no data. */
@@ -53,10 +56,15 @@ async function hasNoRows(client: ClientBase): Promise<boolean> {
   return (await client.query(reads.join(' UNION ALL '))).rowCount === 0;
 }
 
-/** The node's role may lack the right to create its schema again. */
-async function howToStartEmpty(client: ClientBase): Promise<string> {
+/** For the log only, because `/readyz` shows the summary without a token. */
+async function roleOf(client: ClientBase): Promise<string> {
   const { rows } = await client.query<{ readonly role: string }>('SELECT quote_ident(current_user) AS role');
-  const statements = `DROP SCHEMA ${names.SCHEMA} CASCADE; CREATE SCHEMA ${names.SCHEMA} AUTHORIZATION ${rows[0]?.role};`;
+  return rows[0]?.role ?? '';
+}
+
+/** The node's role may lack the right to create its schema again. */
+function howToStartEmpty(role: string): string {
+  const statements = `DROP SCHEMA ${names.SCHEMA} CASCADE; CREATE SCHEMA ${names.SCHEMA} AUTHORIZATION ${role};`;
   return (
     'its tables are empty, as in a copy of the schema alone. If a restore is running, let it finish. To start a new, empty ' +
     `cluster, stop its processes, and run as the database's owner: ${statements}`

@@ -7,6 +7,7 @@ import { createManagedDatabase } from '../../../support/managed-postgres.js';
 import { queryOnce } from '../../../support/postgres.js';
 import { loopbackServer, TcpProxy, type Side } from '../../../support/tcp-proxy.js';
 import { dump, restore, sibling } from './dumps.js';
+import { PairProcess } from '../pair.js';
 import { expectNewHistory, expectSameHistory, ManualProcess, serve } from './manual-process.js';
 
 const PLAIN = { LATCHKEY_STANDBY: 'false' };
@@ -92,8 +93,9 @@ describe('a restored dump', { tags: ['postgres'] }, () => {
     await process.refusesAsCopy();
     for (const section of ['pre-data', 'data']) {
       await restore(database, path, `--section=${section}`);
+      const summary = expect.stringMatching(section === 'data' ? /^the store is incomplete$/ : /let it finish/);
       for (const each of [process, new ManualProcess(database.url)])
-        await expect(each.claim()).rejects.toMatchObject({ code: 'unavailable', summary: 'the store is incomplete' });
+        await expect(each.claim()).rejects.toMatchObject({ code: 'unavailable', summary });
     }
     await restore(database, path, '--section=post-data');
     await expectNewHistory(await process.serve(), kept, last);
@@ -151,6 +153,11 @@ describe('a copy of the schema alone', { tags: ['postgres'] }, () => {
     await restore(copy, path, '--schema-only');
     const refusal = String(await new ManualProcess(copy.url).claim().catch((error: unknown) => error));
     expect(refusal).not.toContain('Finish its restore');
+    const waiting = await PairProcess.launch(copy.url);
+    const readiness = async (): Promise<string> => (await fetch(`${waiting.url}/readyz`)).text();
+    await expect.poll(readiness).toMatch(/copy of the schema alone.*DROP SCHEMA/);
+    expect(await readiness()).not.toContain(new URL(copy.url).username);
+    await waiting.program.stop('SIGKILL');
     await queryOnce(copy.adminUrl, refusal.slice(refusal.indexOf('DROP SCHEMA')));
     expect((await (await serve(copy.url)).lock()).token).toBe(2);
   });
