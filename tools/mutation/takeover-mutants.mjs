@@ -72,7 +72,15 @@ export const TAKEOVER_MUTANTS = [
     id: 'unlinked-process-blocks-a-deploy',
     breaks: 'a new process that cannot reach the old one never becomes ready',
     ...STANCE,
-    find: 'trialAfterMs === null ||',
-    replace: 'true ||',
+    find: 'trialAfterMs === null',
+    replace: 'true',
+  },
+  {
+    id: 'one-way-link-wins-a-takeover',
+    breaks: 'a laptop on a VPN takes over ahead of a standby that the clients reach',
+    ...STANCE,
+    tests: ['libs/node-service/src/standby/succession.test.ts'],
+    find: 'isUnreached(other, owner) !== isUnreached(self, owner)',
+    replace: 'false',
   },
 ];

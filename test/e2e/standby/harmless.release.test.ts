@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
+import { FORGET_MS } from '../../../libs/node-service/src/standby/election-times.js';
 import { run } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { Pooler } from '../../support/poolers.js';
 import { queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
@@ -54,6 +56,35 @@ describe('a process with the wrong encryption key', () => {
     const restarted = await PairProcess.start(url, RIGHT);
     await restarted.active();
     expect(await cli(READ_SECRET, restarted)).toMatch(SECRET);
+  });
+
+  it('writes no secret during a long pause behind a pooler', { tags: ['pgbouncer'], timeout: 180_000 }, async () => {
+    const { url } = await createManagedDatabase();
+    await using pooler = await Pooler.pgbouncer(url);
+    const right = await PairProcess.start(pooler.url, RIGHT);
+    const wrong = await PairProcess.start(pooler.url, WRONG);
+    await cli('config set shop/pin 4711 --secret', right);
+    await expect.poll(() => textOf(wrong, '/readyz')).toContain('has a different encryption key named');
+    right.program.child.kill('SIGSTOP');
+    await wrong.active();
+    await sleep(FORGET_MS + PAUSE_MS);
+    for (const name of ['pin', 'added'])
+      expect(await cli(`config set shop/${name} 1 --secret`, wrong)).toContain('cannot write a secret');
+    right.program.child.kill('SIGCONT');
+    await expect.poll(() => cli(READ_SECRET, right)).toMatch(SECRET);
+  });
+
+  it('lets a user who has lost the key set the secrets again, right after a crash', async () => {
+    const { url } = await createManagedDatabase();
+    const lost = await PairProcess.start(url, RIGHT);
+    for (const name of ['pin', 'other']) await cli(`config set shop/${name} 1 --secret`, lost);
+    await published(url, { data: { keys: [{ id: 'k1' }] } });
+    await lost.program.stop('SIGKILL');
+    const next = await PairProcess.start(url, WRONG);
+    expect(await cli('config set shop/added 1 --secret', next)).toContain('If the key is lost');
+    for (const name of ['pin', 'added', 'other'])
+      expect(await cli(`config set shop/${name} 4711 --secret`, next)).toContain('exit 0');
+    expect(await cli(READ_SECRET, next)).toMatch(SECRET);
   });
 });
 
@@ -134,6 +165,21 @@ describe('a process that the others cannot reach', () => {
     wall.close();
     return { LATCHKEY_ADVERTISE_ADDRESS: `127.0.0.1:${wall.port}` };
   }
+
+  it('leaves a takeover to the standby, although it reaches the active process', async () => {
+    const { url } = await createManagedDatabase();
+    const [active, standby] = [await PairProcess.start(url), await PairProcess.start(url)];
+    const laptop = await PairProcess.start(url, await unreachable());
+    const unreached = `SELECT jsonb_array_length(entry -> 'unreached') AS count FROM latchkey.process WHERE entry ? 'unreached'`;
+    await expect.poll(() => queryOnce(url, unreached)).toEqual([{ count: 1 }]);
+    // The laptop notices the crash first.
+    standby.program.child.kill('SIGSTOP');
+    await active.program.stop('SIGKILL');
+    await sleep(500);
+    standby.program.child.kill('SIGCONT');
+    await expect.poll(() => standby.takeovers + laptop.takeovers).toBe(1);
+    expect(laptop.takeovers).toBe(0);
+  });
 
   it('takes nothing without a client, and gives the claim back before a lock ends', async () => {
     const [{ url }, settings] = [await createManagedDatabase(), await unreachable()];

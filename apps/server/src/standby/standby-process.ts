@@ -61,6 +61,7 @@ export class StandbyProcess {
         },
         route: (route) => this.follow(route),
         reachesTarget: () => front.reachesTarget,
+        canReach: (contact) => front.canReach(contact),
         hasWaitingClients: () => front.hasWaitingClients,
         fail: onFailed,
       },

@@ -4,8 +4,8 @@ import { CONFIG_PREFIX, isSecretValue, SECRET_MARKER } from '@latchkey/state-mac
 import type { SecretCipher } from '../ports/secret-cipher.js';
 import type { Standbys } from '../standby/standbys.js';
 import { textOfBytes } from '../wire/key-text.js';
-import { wireError, type WireError } from '../wire/wire-error.js';
-import { whyKeyIsMissing } from './key-agreement.js';
+import { wireError, WireError } from '../wire/wire-error.js';
+import type { WrongKeyGuard } from './wrong-key-guard.js';
 
 const MAX_KEY_ID_CHARACTERS = 32;
 const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
@@ -35,6 +35,7 @@ export class SecretSealer {
     readonly nodeId: string,
     /** The processes that must be able to open what this one seals. */
     readonly standbys?: Standbys,
+    private readonly guard?: WrongKeyGuard,
   ) {}
 
   get keyIds(): readonly string[] {
@@ -57,7 +58,7 @@ export class SecretSealer {
         { field: 'value' },
       );
     const keyId = this.activeKeyId();
-    this.refuseToSplitKeys();
+    this.guard?.check(key, (name, stored) => !(this.open(name, stored) instanceof WireError));
     return Buffer.from(
       headerOf(keyId) + this.cipher.encrypt(plain, contextOf(keyId, key), requestId).toString('base64url'),
     );
@@ -89,29 +90,6 @@ export class SecretSealer {
     const hash = createHash('sha256');
     for (const part of parts) hash.update(`${part.length}:`).update(part);
     return this.keyIds.length === 0 ? hash.digest('hex') : this.cipher.fingerprint(hash.digest());
-  }
-
-  /** After such a write, each of the two processes would lack a key, and the right one would never take over again. */
-  private refuseToSplitKeys(): void {
-    const processes = this.standbys?.processes() ?? [];
-    const self = processes.find(({ isSelf }) => isSelf);
-    if (self === undefined) return;
-    for (const needed of self.data?.keys ?? []) {
-      const lack = whyKeyIsMissing(self.build.keys, needed);
-      if (lack === null) continue;
-      const holder = processes.find(
-        ({ state, build }) =>
-          state !== 'stopping' &&
-          whyKeyIsMissing(build.keys, needed) === null &&
-          whyKeyIsMissing(build.keys, self.build.keys?.[0]) !== null,
-      );
-      if (holder === undefined) continue;
-      throw wireError(
-        'SECRET_UNAVAILABLE',
-        `cannot write a secret: the active process ${self.name} ${lack}, which secret settings need. ${holder.name} has that key; try again when it has taken over, or is no longer listed`,
-        { reason: 'unknownKey', keyId: needed.id },
-      );
-    }
   }
 
   private noKey(): WireError {

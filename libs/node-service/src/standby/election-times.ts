@@ -8,6 +8,8 @@ export const EAGER_BEAT_MS = 20;
 export const SILENCE_MS = 2_500;
 /** The same while it loads, which can block its thread. */
 export const LOADING_SILENCE_MS = 15_000;
+/** The same for a pooled owner whose link has ended too. It has then missed a heartbeat. */
+export const UNLINKED_SILENCE_MS = 1_100;
 /** An owner that has had no response for this long sends its clients away, because it is about to be replaced. */
 export const CUT_OFF_MS = 2_000;
 /** A heartbeat that takes this long shows a slow database, which then counts as slow for `SLOW_SPELL_MS`. */
@@ -27,5 +29,7 @@ export const DEFER_MS = 3_000;
 export const ONLY_COPY_MS = 60_000;
 /** A new process may displace an owner that it cannot reach twice, after this long without a link. The first client may be a mere test. */
 export const TRIALS_AFTER_MS: readonly number[] = [UNREACHABLE_MS, 5_000];
+/** A new process that may not displace the owner is ready for this long, so that a deploy goes on to stop an old one. */
+export const DEPLOY_MS = 120_000;
 /** How long the clients get to move to such a process. Their sessions must outlast it, and a second takeover. */
 export const TAKE_BACK_MS = 2_000;

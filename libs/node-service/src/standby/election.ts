@@ -15,6 +15,7 @@ import { CLAIM_PAUSE_MS, EAGER_BEAT_MS, HANDOVER_MS } from './election-times.js'
 import { Heartbeat } from './heartbeat.js';
 import { LoginChecks } from './login-checks.js';
 import type { NodeFacts } from './node-facts.js';
+import { ReturnLinks } from './return-links.js';
 import { RosterWatch } from './roster-watch.js';
 import type { Stance } from './stance.js';
 import type { KnownProcess, Standbys } from './standbys.js';
@@ -53,10 +54,11 @@ const hasLoaded = ({ store }: Candidacy): boolean => store === 'sound' || store 
  * who serves, so a wrong guess costs a pause. See docs/internals/decisions/0041-standbys.md.
  */
 export class Election implements Standbys {
-  private readonly watch = new RosterWatch();
+  private readonly watch = new RosterWatch((listed) => this.succession.hasMissingKey(listed));
   private readonly heartbeat: Heartbeat;
   private readonly succession: Succession;
   private readonly logins: LoginChecks;
+  private readonly returnLinks: ReturnLinks;
   private current: Candidacy | null = null;
   /** The last candidacy that served. Its state may be the only good copy, until the store has been loaded again. */
   private former: Candidacy | null = null;
@@ -74,6 +76,7 @@ export class Election implements Standbys {
   constructor(private readonly parts: ElectionParts) {
     this.succession = new Succession(parts.self);
     this.logins = new LoginChecks(this, parts.clock);
+    this.returnLinks = new ReturnLinks(async (contact) => parts.host.canReach?.(contact) ?? true, parts.clock);
     this.heartbeat = new Heartbeat({
       clock: parts.clock,
       beat: () => {
@@ -124,6 +127,7 @@ export class Election implements Standbys {
         ...listed,
         liveness: isCurrent ? watch.liveness(listed) : 'silent',
         isSelf: false,
+        wasSeenRunning: watch.wasSeenRunning(listed),
       }));
     return [{ ...own, heartbeat: null, liveness: 'live', isSelf: true }, ...others];
   }
@@ -168,10 +172,25 @@ export class Election implements Standbys {
     return this.state === 'loading' || this.state === 'active';
   }
 
+  private get isLinked(): boolean {
+    return this.target === this.watch.owner?.contact.publicKey && this.parts.host.reachesTarget();
+  }
+
+  private get hasLostLink(): boolean {
+    const { hasReachedOwner, reachesActive } = this.succession.published;
+    return !this.hasClaim && hasReachedOwner === true && reachesActive && !this.isLinked;
+  }
+
+  private get vacancy(): string | null {
+    return this.watch.vacancy(this.heartbeat.isDatabaseSlow, this.hasLostLink);
+  }
+
   private entry(): ProcessEntry {
     const { id, state, store } = this.candidacy;
     const damage = this.hasOnlyCopy ? 'hasCopy' : store === 'unloadable' ? 'noCopy' : null;
-    return { ...this.parts.self, id, state, ...this.succession.published, ...(damage && { damage }) };
+    const { unreached } = this.returnLinks;
+    const findings: Partial<ProcessEntry> = { ...(damage && { damage }), ...(unreached.length > 0 && { unreached }) };
+    return { ...this.parts.self, id, state, ...this.succession.published, ...findings };
   }
 
   private decide(view: RosterView, pausedMs: number | null): void {
@@ -181,13 +200,14 @@ export class Election implements Standbys {
     watch.take(view, pausedMs);
     this.succession.sawOwner(view.owner, watch.owner);
     if (watch.owner?.state === 'active' && !this.succession.wasLastLoadedBy(this.former?.id ?? null)) this.dropFormer();
-    if (watch.vacancy(this.heartbeat.isDatabaseSlow) === null) this.claimFailure = null;
+    if (this.vacancy === null) this.claimFailure = null;
     if (this.isStopping) return this.updateRoute();
     if (view.owner === candidacy.id) {
       if (this.hasClaim) this.forgetObsolete();
       else void this.serve(candidacy);
     } else if (this.hasClaim) this.stepDown('another process has claimed the database');
     else this.standBy(pausedMs ?? 0);
+    this.returnLinks.check(this.state === 'active' ? watch.live : []);
     this.updateRoute();
   }
 
@@ -198,9 +218,9 @@ export class Election implements Standbys {
     const stance = (this.stance = this.succession.stance({
       self: { ...self, id: this.candidacy.id, state: this.state },
       owner,
-      live: view.processes.filter((listed) => watch.liveness(listed) === 'live'),
-      vacancy: watch.vacancy(this.heartbeat.isDatabaseSlow),
-      isLinked: this.target === owner?.contact.publicKey && host.reachesTarget(),
+      live: watch.live,
+      vacancy: this.vacancy,
+      isLinked: this.isLinked,
       isOwnerOverdue: watch.isOwnerOverdue,
       pausedMs,
       copyOf: this.former?.id ?? null,
@@ -322,7 +342,7 @@ export class Election implements Standbys {
     if (stance?.type === 'unfit') return { problem: stance.reason };
     // A link that is merely slow to come up must not make a new process look ready.
     const isUnlinked = stance?.type === 'offer' && (stance.isDue || this.succession.hasBeenReady);
-    return isUnlinked ? 'offered' : 'ofTarget';
+    return isUnlinked || stance?.type === 'await' ? 'offered' : 'ofTarget';
   }
 
   private route(): Route {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import type { ProcessState, RosterView } from '@latchkey/replica';
-import { SILENCE_MS } from './election-times.js';
+import type { ListedProcess, ProcessState, RosterView } from '@latchkey/replica';
+import { FORGET_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from './election-times.js';
 import { RosterWatch } from './roster-watch.js';
 
-const viewOf = (state: ProcessState): RosterView => ({
+const viewOf = (state: ProcessState, rest: Partial<ListedProcess> = {}): RosterView => ({
   owner: 'a',
   unlistedHeartbeat: null,
   processes: [
@@ -15,6 +15,7 @@ const viewOf = (state: ProcessState): RosterView => ({
       state,
       reachesActive: true,
       heartbeat: '1',
+      ...rest,
     },
   ],
 });
@@ -28,3 +29,41 @@ it('counts silence from the end of a load, if the new state shows before the nex
   watch.take(viewOf('active'), SILENCE_MS);
   expect(watch.vacancy(false)).toBe('the heartbeat of a has stopped');
 });
+
+it.for([
+  ['standby', 'a has given up its claim'],
+  // An entry from before its claim, whose session lingers.
+  ['active', null],
+] as const)(
+  'judges an owner without a session after an outage, whose process is also listed as %s',
+  ([state, vacancy]) => {
+    const watch = new RosterWatch();
+    const view = viewOf('active', { heartbeat: null });
+    watch.take({ ...view, processes: [...view.processes, ...viewOf(state, { id: 'other' }).processes] }, null);
+    expect(watch.vacancy(true)).toBe(vacancy);
+  },
+);
+
+it('replaces a pooled owner after one missed heartbeat if its link has ended, unless the database is slow', () => {
+  const watch = new RosterWatch();
+  const view = viewOf('active', { isPooled: true });
+  for (const pausedMs of [0, UNLINKED_SILENCE_MS - 1]) watch.take(view, pausedMs);
+  expect(watch.vacancy(false, true)).toBeNull();
+  watch.take(view, 1);
+  expect([watch.vacancy(false, false), watch.vacancy(true, true)]).toEqual([null, null]);
+  expect(watch.vacancy(false, true)).toBe('the link and the heartbeat of a have ended');
+});
+
+it.for([
+  { isNeeded: true, firstBeat: '0', isObsolete: false },
+  { isNeeded: true, firstBeat: '1', isObsolete: true },
+  { isNeeded: false, firstBeat: '0', isObsolete: true },
+])(
+  'keeps a silent pooled process only if it is needed, and was seen running: %o',
+  ({ isNeeded, firstBeat, isObsolete }) => {
+    const watch = new RosterWatch(() => isNeeded);
+    for (const heartbeat of [firstBeat, '1', '1'])
+      watch.take(viewOf('active', { isPooled: true, heartbeat }), FORGET_MS);
+    expect(watch.view.processes.map((listed) => watch.isObsolete(listed))).toEqual([isObsolete]);
+  },
+);

@@ -1,5 +1,5 @@
 import type { ListedProcess, RosterView } from '@latchkey/replica';
-import { BEAT_MS, FORGET_MS, LOADING_SILENCE_MS, SILENCE_MS } from './election-times.js';
+import { BEAT_MS, FORGET_MS, LOADING_SILENCE_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from './election-times.js';
 import type { Liveness } from './standbys.js';
 
 type Pulse = {
@@ -19,6 +19,9 @@ export class RosterWatch {
   private pulses = new Map<string, Pulse>();
   private ownerAtStart: string | null | undefined;
 
+  /** @param isNeeded whether a process has something that this one lacks */
+  constructor(private readonly isNeeded: (listed: ListedProcess) => boolean = () => false) {}
+
   /** @param pausedMs the pause before this view; null if the view was late, or the one before it failed */
   take(view: RosterView, pausedMs: number | null): void {
     if (this.ownerAtStart === undefined) this.ownerAtStart = view.owner;
@@ -35,12 +38,19 @@ export class RosterWatch {
     return this.view.processes.find(({ id }) => id === this.view.owner) ?? null;
   }
 
+  get live(): readonly ListedProcess[] {
+    return this.view.processes.filter((listed) => this.liveness(listed) === 'live');
+  }
+
   get isOwnerOverdue(): boolean {
     return (this.pulses.get(this.view.owner ?? '')?.silentMs ?? 0) > BEAT_MS;
   }
 
-  /** Why the owner should be replaced now; null if it should not. */
-  vacancy(isDatabaseSlow: boolean): string | null {
+  /**
+   * Why the owner should be replaced now; null if it should not.
+   * @param hasLostLink the link to the owner has just ended, and cannot be opened again
+   */
+  vacancy(isDatabaseSlow: boolean, hasLostLink = false): string | null {
     const pulse = this.pulses.get(this.view.owner ?? '');
     if (pulse === undefined) return 'the store is new';
     const { owner } = this;
@@ -51,10 +61,16 @@ export class RosterWatch {
       return pulse.silentMs >= limitMs ? 'the process without standbys has stopped writing' : null;
     }
     if (owner.state === 'stopping') return `${owner.name} has stopped`;
+    if (owner.heartbeat === null && this.successorOf(owner)?.state === 'standby')
+      return `${owner.name} has given up its claim`;
     // On a slow database, a healthy owner may have timed out and be reconnecting.
     const mayReturn = pulse.isExcused || isDatabaseSlow;
     if (owner.heartbeat === null)
       return mayReturn && pulse.silentMs < SILENCE_MS ? null : `the database session of ${owner.name} has ended`;
+    // A pooler hides the end of a session, so the end of the link stands in for it.
+    const hasCrashed = hasLostLink && owner.isPooled === true && owner.state === 'active' && !mayReturn;
+    if (hasCrashed && pulse.silentMs >= UNLINKED_SILENCE_MS)
+      return `the link and the heartbeat of ${owner.name} have ended`;
     return this.isSilent(owner) ? `the heartbeat of ${owner.name} has stopped` : null;
   }
 
@@ -67,10 +83,21 @@ export class RosterWatch {
 
   /** Whether the entry's process has left, or goes on under another id. */
   isObsolete(listed: ListedProcess): boolean {
-    const { id, state, contact } = listed;
+    const { id, state, isPooled } = listed;
     if (this.liveness(listed) !== 'absent') return false;
-    if (state === 'stopping' || (this.pulses.get(id)?.silentMs ?? 0) >= FORGET_MS) return true;
-    return this.view.processes.some(
+    if (state === 'stopping' || this.successorOf(listed) !== undefined) return true;
+    // It may only be paused. On a direct connection, its session would keep it listed.
+    if (isPooled === true && this.wasSeenRunning(listed) && this.isNeeded(listed)) return false;
+    return (this.pulses.get(id)?.silentMs ?? 0) >= FORGET_MS;
+  }
+
+  wasSeenRunning({ id }: ListedProcess): boolean {
+    return this.pulses.get(id)?.hasAdvanced === true;
+  }
+
+  /** The entry under which the process of an absent one goes on. */
+  private successorOf({ contact }: ListedProcess): ListedProcess | undefined {
+    return this.view.processes.find(
       (other) => this.liveness(other) !== 'absent' && other.contact.publicKey === contact.publicKey,
     );
   }

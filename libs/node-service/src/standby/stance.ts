@@ -1,12 +1,14 @@
 import type { DataFacts, ListedProcess, ProcessEntry } from '@latchkey/replica';
 import { whyKeyIsMissing } from '../secrets/key-agreement.js';
-import { DEFER_MS, ONLY_COPY_MS, TAKE_BACK_MS } from './election-times.js';
+import { DEFER_MS, DEPLOY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from './election-times.js';
 
 /** What a process without the claim does about it. */
 export type Stance =
   | { readonly type: 'claim'; readonly reason: string }
   /** It cannot reach the owner. It is ready all the same, and claims once a client comes to it. */
   | { readonly type: 'offer'; readonly reason: string; readonly isDue: boolean }
+  /** It cannot reach the owner, and may not claim. It is ready, so that a deploy stops the old processes. */
+  | { readonly type: 'await' }
   /** A takeover by it would do harm, so it is not ready, and a deploy stops at it. */
   | { readonly type: 'unfit'; readonly reason: string }
   | { readonly type: 'follow' };
@@ -42,7 +44,7 @@ export function stanceOf(situation: Situation): Stance {
   if (vacancy !== null) {
     // A process that has just failed to load is not waited for again.
     const isAwaited = (other: ListedProcess): boolean =>
-      comesFirst(other, self) && !(owner?.state === 'loading' && isSame(owner, other));
+      comesFirst(other, self, owner) && !(owner?.state === 'loading' && isSame(owner, other));
     return vacancy.forMs < DEFER_MS && standbys.some(isAwaited) ? FOLLOW : { type: 'claim', reason: vacancy.reason };
   }
   if (owner === null) return FOLLOW;
@@ -62,17 +64,20 @@ function stanceWithoutLink(situation: Situation, owner: ListedProcess): Stance {
     const reason = `the clients have not moved to ${owner.name}, which this process cannot reach`;
     return { type: 'offer', reason, isDue: unreachedMs >= TAKE_BACK_MS };
   }
+  if (trialAfterMs === null) return FOLLOW;
   // Processes that reach each other give way only to as many new ones.
   const linkedCount = standbys.filter(hasReachedOwner).length;
-  if (trialAfterMs === null || linkedCount > standbys.length - linkedCount) return FOLLOW;
+  if (linkedCount > standbys.length - linkedCount)
+    return unreachedMs >= trialAfterMs && unreachedMs < DEPLOY_MS ? { type: 'await' } : FOLLOW;
   const reason = `clients come to this new process, which cannot reach ${owner.name}`;
   return { type: 'offer', reason, isDue: unreachedMs >= trialAfterMs };
 }
 
 /** Locks come before secrets: a process that clients may not reach is the last resort. */
-function comesFirst(other: ProcessEntry, self: ProcessEntry): boolean {
+function comesFirst(other: ProcessEntry, self: ProcessEntry, owner: ProcessEntry | null): boolean {
   if (isTooOld(other, self.data) !== isTooOld(self, self.data)) return isTooOld(self, self.data);
   if (hasReachedOwner(other) !== hasReachedOwner(self)) return hasReachedOwner(other);
+  if (isUnreached(other, owner) !== isUnreached(self, owner)) return isUnreached(self, owner);
   return whyWorse(self, other, self.data) !== null;
 }
 
@@ -92,5 +97,8 @@ const isTooOld = ({ build }: ProcessEntry, data: DataFacts | undefined): boolean
   (build.supportedClusterVersion ?? build.maxClusterVersion) < (data?.clusterVersion ?? 0);
 
 const hasReachedOwner = (process: ProcessEntry): boolean => process.hasReachedOwner ?? process.reachesActive;
+
+const isUnreached = ({ contact }: ProcessEntry, owner: ProcessEntry | null): boolean =>
+  owner?.unreached?.includes(contact.publicKey) === true;
 
 const isSame = (one: ProcessEntry, other: ProcessEntry): boolean => one.contact.publicKey === other.contact.publicKey;

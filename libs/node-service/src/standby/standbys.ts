@@ -3,7 +3,12 @@ import type { ListedProcess } from '@latchkey/replica';
 /** `silent`: its heartbeat has stopped, as when it is frozen or cut off. `absent`: it has no session with the database, or is pooled and silent. */
 export type Liveness = 'live' | 'silent' | 'absent';
 
-export type KnownProcess = ListedProcess & { readonly liveness: Liveness; readonly isSelf: boolean };
+export type KnownProcess = ListedProcess & {
+  readonly liveness: Liveness;
+  readonly isSelf: boolean;
+  /** This process has seen its heartbeat advance. */
+  readonly wasSeenRunning?: boolean;
+};
 
 /** What a node knows about the processes that share its store. */
 export interface Standbys {

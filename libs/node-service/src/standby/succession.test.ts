@@ -1,10 +1,12 @@
 import type { ListedProcess } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
-import { BEAT_MS, TAKE_BACK_MS } from './election-times.js';
+import { BEAT_MS, DEFER_MS, DEPLOY_MS, TAKE_BACK_MS, UNREACHABLE_MS } from './election-times.js';
 import type { Stance } from './stance.js';
 import { Succession } from './succession.js';
 
 class Process {
+  unreached: readonly string[] = [];
+  standbys: readonly Process[] = [];
   private readonly own: Pick<ListedProcess, 'id' | 'name' | 'contact' | 'build'>;
   private readonly succession: Succession;
 
@@ -15,7 +17,7 @@ class Process {
   }
 
   get listed(): ListedProcess {
-    return { ...this.own, ...this.succession.published, state: 'active', heartbeat: '1' };
+    return { ...this.own, ...this.succession.published, unreached: this.unreached, state: 'active', heartbeat: '1' };
   }
 
   serve({ hasOldSessions }: { hasOldSessions: boolean }): void {
@@ -23,12 +25,12 @@ class Process {
     this.succession.served(this.own.id, { store: 'sound', clusterVersion: 1, keyIds: null, hasOldSessions });
   }
 
-  watch({ listed: owner }: Process, sees: 'link' | 'noLink' | 'vacancy', pausedMs = BEAT_MS): Stance {
+  watch({ listed: owner, standbys }: Process, sees: 'link' | 'noLink' | 'vacancy', pausedMs = BEAT_MS): Stance {
     this.succession.sawOwner(owner.id, owner);
     return this.succession.stance({
       self: { ...this.own, state: 'standby' },
       owner,
-      live: [],
+      live: standbys.map(({ listed }) => ({ ...listed, state: 'standby' })),
       vacancy: sees === 'vacancy' ? 'it has stopped' : null,
       isLinked: sees === 'link',
       isOwnerOverdue: false,
@@ -75,5 +77,31 @@ describe('a laptop that reaches a pair, which cannot reach it, wins a takeover',
   it('a standby that does reach the winner follows it', () => {
     const { standby, laptop } = afterTakeover();
     expect(standby.watch(laptop, 'link', 60_000)).toEqual({ type: 'follow' });
+  });
+});
+
+describe('a third process beside a linked pair', () => {
+  function processes(): Record<'active' | 'standby' | 'third', Process> {
+    const [active, standby, third] = [new Process('a'), new Process('b'), new Process('c')];
+    active.serve({ hasOldSessions: true });
+    active.standbys = [standby, third];
+    standby.watch(active, 'link');
+    return { active, standby, third };
+  }
+
+  it('leaves a takeover to the standby for a while, if its link works one way only', () => {
+    const { active, standby, third } = processes();
+    third.watch(active, 'link');
+    active.unreached = ['c'];
+    expect([third, standby].map((each) => each.watch(active, 'vacancy').type)).toEqual(['follow', 'claim']);
+    expect(third.watch(active, 'vacancy', DEFER_MS).type).toBe('claim');
+  });
+
+  it('lets a deploy go on if it has no link, but claims nothing while both run', () => {
+    const { active, third } = processes();
+    const types = [BEAT_MS, UNREACHABLE_MS, DEPLOY_MS].map((pausedMs) => third.watch(active, 'noLink', pausedMs).type);
+    expect(types).toEqual(['follow', 'await', 'follow']);
+    active.standbys = [third];
+    expect(third.watch(active, 'noLink')).toMatchObject({ type: 'offer', isDue: true });
   });
 });

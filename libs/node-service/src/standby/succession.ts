@@ -1,4 +1,5 @@
 import type { DataFacts, ListedProcess, ProcessEntry } from '@latchkey/replica';
+import { whyKeyIsMissing } from '../secrets/key-agreement.js';
 import { TRIALS_AFTER_MS, UNREACHABLE_MS } from './election-times.js';
 import type { NodeFacts } from './node-facts.js';
 import { stanceOf, type Stance } from './stance.js';
@@ -56,6 +57,13 @@ export class Succession {
   /** Whether `id` was the last to load the store. */
   wasLastLoadedBy(id: string | null): boolean {
     return this.data?.loadedBy === id;
+  }
+
+  /** Whether `other` has a key that current secrets need, and this process lacks. */
+  hasMissingKey(other: ProcessEntry): boolean {
+    return (this.data?.keys ?? []).some(
+      (key) => whyKeyIsMissing(this.own.build.keys, key) !== null && whyKeyIsMissing(other.build.keys, key) === null,
+    );
   }
 
   /** Call with the owner of each view. */

@@ -49,6 +49,8 @@ export type ProcessEntry = {
   readonly hasReachedOwner?: boolean;
   /** It has claimed the store, other than by taking it back, and the previous owner's clients have not come to it yet. */
   readonly isOnTrial?: boolean;
+  /** The public keys of the standbys that reach this owner, but that it cannot reach. */
+  readonly unreached?: readonly string[];
   /** The owner's facts. The others repeat them, so that they outlast it. */
   readonly data?: DataFacts;
   /** The store is corrupt, and this process has, or lacks, the good state in memory. */

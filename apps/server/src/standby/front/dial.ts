@@ -1,6 +1,7 @@
 import { connect, type Socket } from 'node:net';
+import type { Contact } from '@latchkey/replica';
 import { TUNNEL_MARK } from './client-port.js';
-import { TUNNEL_TIMEOUT_MS } from './limits.js';
+import { MAX_ADDRESSES, TUNNEL_TIMEOUT_MS } from './limits.js';
 import { receive, send, type Greeting, type Report } from './messages.js';
 import type { TunnelKeys } from './tunnel-keys.js';
 
@@ -47,4 +48,17 @@ export function dial({ keys, address, publicKey, greeting, onReport, onClosed }:
     });
   });
   return () => void outermost.destroy();
+}
+
+/** Whether a link to the process opens at one of its addresses. The link is closed at once. */
+export function canDial(keys: TunnelKeys, { addresses, publicKey }: Contact, greeting: Greeting): Promise<boolean> {
+  const attempt = (address: string): Promise<boolean> =>
+    new Promise((resolve, reject) => {
+      const onReport = (tunnel: Socket): void => {
+        resolve(true);
+        tunnel.destroy();
+      };
+      dial({ keys, address, publicKey, greeting, onReport, onClosed: (reason) => reject(new Error(reason)) });
+    });
+  return Promise.any(addresses.slice(0, MAX_ADDRESSES).map(attempt)).catch(() => false);
 }

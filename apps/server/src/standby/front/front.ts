@@ -7,6 +7,7 @@ import type { Contact } from '@latchkey/replica';
 import { forwarderOf } from '../../auth/forwarded-clients.js';
 import type { NodeSettings } from '../../settings/settings.js';
 import { ClientPort, keepWhileOpen } from './client-port.js';
+import { canDial } from './dial.js';
 import { MAX_DRAIN_MS, READY_GRACE_MS } from './limits.js';
 import { Lobby } from './lobby.js';
 import type { Report } from './messages.js';
@@ -135,6 +136,10 @@ export class Front {
   /** Drops all clients. With `server`, the status, the metrics and the dashboard's files still come from it. */
   refuse(reason: string, server?: Server): void {
     this.enter({ kind: 'refuse', reason, server }, null);
+  }
+
+  canReach(contact: Contact): Promise<boolean> {
+    return canDial(this.keys, contact, { listensBeyondLoopback: this.settings.listensBeyondLoopback === true });
   }
 
   beginStop(): void {
