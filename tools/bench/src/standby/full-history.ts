@@ -50,6 +50,12 @@ async function startFilled(cluster: ProcessCluster, name: string, checkout?: str
   await query(server, `CREATE DATABASE ${name}`);
   const url = Object.assign(new URL(server), { pathname: name });
   const pair = await ProcessPair.start(url, { XDG_STATE_HOME: join(cluster.directory, name) }, checkout);
+  await fillHistory(pair, url);
+  return pair;
+}
+
+/** Resolves once a checkpoint has the whole history. */
+export async function fillHistory(pair: ProcessPair, url: URL): Promise<void> {
   await using client = await connect({ endpoints: [pair.active.url], requestTimeoutMs: PATIENCE_MS });
   const work = async (_: unknown, worker: number): Promise<void> => {
     for (let count = 0; count < LOCK_PAIRS / WORKERS; count += 1)
@@ -58,7 +64,6 @@ async function startFilled(cluster: ProcessCluster, name: string, checkout?: str
   await Promise.all(Array.from({ length: WORKERS }, work));
   const saved = 'SELECT FROM latchkey.checkpoint, latchkey.store WHERE snapshot_index = last_index';
   await waitFor('a checkpoint', async () => (await query(url.href, saved)).rows[0] ?? null, PATIENCE_MS);
-  return pair;
 }
 
 /** Counts from the kill, so the figures include the claim. */

@@ -15,6 +15,7 @@ import { readProcessUsage } from '../process-usage.js';
 import { summarize } from '../statistics.js';
 import { lockPair, loop } from '../workloads.js';
 import { measureFullHistory } from './full-history.js';
+import { measureIdleCosts } from './idle-costs.js';
 import { ProcessPair } from './process-pair.js';
 import { query } from './query.js';
 import { StatementCounter } from './statement-counter.js';
@@ -51,14 +52,23 @@ export function standbyCommand(): Command {
     .option('--no-sizes', 'leave out the takeovers with more than 10,000 keys')
     .option('--only-pooler', 'measure only a pair behind pgbouncer in transaction mode')
     .option('--only-history', 'measure only the takeovers with a full history')
+    .option('--idle-costs', 'measure instead what an idle pair costs its database; needs pgbouncer and 22 minutes')
     .option('--against <folder>', 'a built checkout of another version to compare with')
     .action(
-      async (options: { json?: string; sizes: boolean; onlyPooler?: true; onlyHistory?: true; against?: string }) => {
+      async (options: {
+        json?: string;
+        sizes: boolean;
+        onlyPooler?: true;
+        onlyHistory?: true;
+        idleCosts?: true;
+        against?: string;
+      }) => {
         const isPassed = await runMeasurement({
           ...options,
           command: 'standby',
           options,
           measure: async (sheet) => {
+            if (options.idleCosts) return measureIdleCosts(sheet, options.against);
             if (options.onlyPooler === undefined) await measureFullHistory(sheet, options.against);
             if (options.onlyHistory) return;
             if (options.onlyPooler === undefined) await measure(sheet, options.sizes);
