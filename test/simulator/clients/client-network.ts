@@ -144,7 +144,8 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Vi
       this.toClient(() => this.ends.listener.opened());
       this.server = incarnation.service.connect(this, this.ends.principal);
       incarnation.clients.add(this);
-      this.announce([node.id, incarnation.service.node.servingLeaderId]);
+      const { service } = incarnation;
+      this.announce([node.id, service.early.reader === null ? service.node.servingLeaderId : node.id]);
     });
   }
 

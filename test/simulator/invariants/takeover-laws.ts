@@ -1,7 +1,11 @@
 import type { Violation } from './all-invariants.js';
 
-/** What may happen until the next incident. */
-export type Allowance = { readonly cause: string; readonly takeovers: number; readonly mayFailClients: boolean };
+/** What may happen until the next incident. With `calls`, those may fail, but no session may end. */
+export type Allowance = {
+  readonly cause: string;
+  readonly takeovers: number;
+  readonly mayFailClients: boolean | 'calls';
+};
 
 /** Answers that a healthy node gives too. */
 const REFUSALS: readonly string[] = ['LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'REVISION_MISMATCH'];
@@ -23,8 +27,9 @@ export class TakeoverLaws {
   }
 
   clientFailed(client: string, code: string): void {
-    if (!this.allowance.mayFailClients && !REFUSALS.includes(code))
-      this.broken('unnoticedTakeover', `${client} got ${code}`);
+    const { mayFailClients } = this.allowance;
+    const isAllowed = mayFailClients === 'calls' ? code !== 'SESSION_LOST' : mayFailClients;
+    if (!isAllowed && !REFUSALS.includes(code)) this.broken('unnoticedTakeover', `${client} got ${code}`);
   }
 
   broken(

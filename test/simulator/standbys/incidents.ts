@@ -99,10 +99,36 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   'needless takeover': {
     takeovers: 'one',
     mayFailClients: false,
-    run: ({ context, platform }) => {
-      const [standby] = context.random.shuffled(platform.living.filter(({ hasClaim }) => !hasClaim));
-      if (standby !== undefined) standby.roster.isMisled = true;
-      return context.world.sleep(QUICK_MS);
-    },
+    run: misleadStandby,
   },
 };
+
+/** A takeover whose load outlasts the TTL. Calls may time out, but no session ends. */
+const slowTakeover = (takeovers: number, strike: (scene: Scene) => unknown): Incident => ({
+  takeovers,
+  mayFailClients: 'calls',
+  run: async (scene) => {
+    const { context, durationMs } = scene;
+    const restoreMs = (context.restoreMs = context.world.plan.leaseTtlMs + durationMs);
+    await strike(scene);
+    await context.world.sleep(AFTER_SILENCE_MS);
+    context.restoreMs = 0;
+    await context.world.sleep(restoreMs);
+  },
+});
+
+export const LARGE_STORE: Readonly<Record<string, Incident>> = {
+  'crash with a large store': slowTakeover(1, ({ platform }) => platform.active?.kill(true)),
+  'stop with a large store': slowTakeover(1, ({ platform }) => platform.active && platform.stop(platform.active)),
+  'takeover during a load': slowTakeover(2, async (scene) => {
+    await misleadStandby(scene);
+    await scene.context.world.sleep(scene.durationMs);
+    await misleadStandby(scene);
+  }),
+};
+
+function misleadStandby({ context, platform }: Scene): Promise<void> {
+  const [standby] = context.random.shuffled(platform.living.filter(({ hasClaim }) => !hasClaim));
+  if (standby !== undefined) standby.roster.isMisled = true;
+  return context.world.sleep(QUICK_MS);
+}

@@ -35,6 +35,9 @@ export class SimulatedFront {
   private served: Visitor[] = [];
   private forwarded: Visitor[] = [];
   private readyUntilMs = 0;
+  private hasBeenReady = false;
+  /** Its node loads, and takes clients for their renewals. */
+  private isRenewing = false;
 
   constructor(
     private readonly context: StandbyWorld,
@@ -69,12 +72,14 @@ export class SimulatedFront {
   }
 
   follow(route: Route, node: Incarnation | null): void {
+    if (this.isRenewing && node !== this.node) dropAll(this.served);
     [this.mode, this.node] = [route.type, node];
+    this.isRenewing = route.type === 'hold' && node !== null && node.service.early.loading !== null;
     if (route.type === 'refuse' || route.type === 'forward') dropAll(this.served);
     this.readiness = route.type === 'forward' ? route.readiness : 'ofTarget';
     if (route.type === 'refuse' || typeof this.readiness === 'object') this.readyUntilMs = 0;
     const target = route.type === 'forward' ? this.host.frontOf(route.target.publicKey) : undefined;
-    if (route.type !== 'hold' && target !== this.link?.target) {
+    if ((route.type !== 'hold' || this.isRenewing) && target !== this.link?.target) {
       dropAll(this.forwarded);
       this.link = target ? { target, isUp: false, silentMs: 0, retryMs: POLL_MS, isReady: false } : null;
     }
@@ -91,7 +96,12 @@ export class SimulatedFront {
     for (const visitors of [this.waiting, this.served, this.forwarded]) dropAll(visitors, peersLearn);
   }
 
+  private get takesClients(): boolean {
+    return this.mode === 'serve' || this.isRenewing;
+  }
+
   private get isWell(): boolean {
+    if (this.isRenewing) return this.hasBeenReady;
     if (this.mode === 'serve') return (this.node?.service.node.servingLeaderId ?? null) !== null;
     if (typeof this.readiness === 'object') return false;
     return this.isOffered || (this.mode === 'forward' && this.reachesTarget && this.link?.isReady === true);
@@ -104,9 +114,9 @@ export class SimulatedFront {
 
   private reconsider(): void {
     const target = this.link?.target;
-    const isOpen = target?.mode === 'serve' && target.responds && this.forwardsTo(target) && !this.isApart;
+    const isOpen = target?.takesClients === true && target.responds && this.forwardsTo(target) && !this.isApart;
     for (const visitor of this.waiting.splice(0).filter(isPresent)) {
-      if (this.mode === 'serve') this.serve(visitor);
+      if (this.takesClients) this.serve(visitor);
       else if (this.mode === 'refuse' || this.isStopping) visitor.drop(true);
       else if (isOpen) this.forward(visitor, target);
       else this.waiting.push(visitor);
@@ -136,6 +146,7 @@ export class SimulatedFront {
     const { queue, nowMs } = this.context.world;
     this.host.process.setTimer(queue, nowMs + POLL_MS, () => this.poll());
     if (this.link !== null) this.keep(this.link);
+    this.hasBeenReady ||= this.isWell;
     if (this.isWell) this.readyUntilMs = nowMs + READY_GRACE_MS;
     this.reconsider();
   }

@@ -5,7 +5,9 @@ import type { Incarnation } from '../node/incarnation.js';
 import { NodeClock, type MachineTime } from '../node/node-clock.js';
 import { traceLoggers } from '../node/service-parts.js';
 import { SimulatedProcess } from '../world/simulated-process.js';
+import { probeRenewals } from './renewal-probe.js';
 import { SimulatedFront } from './simulated-front.js';
+import { simulatedPreview } from './simulated-preview.js';
 import { SimulatedRoster } from './simulated-roster.js';
 import type { StandbyWorld } from './standby-world.js';
 
@@ -213,8 +215,17 @@ export class StandbyHost {
     }));
     node.access.cutUntilMs = this.roster.cutUntilMs;
     this.nodes.add(node);
-    await node.service.start();
-    while (!candidate.isStopped && isReplaying(node)) await this.sleep(REPLAY_POLL_MS);
+    const { early } = node.service;
+    try {
+      await early.begin(simulatedPreview(node.access));
+      if (early.loading !== null) void probeRenewals(this.context, node);
+      if (this.front.mode === 'hold') this.follow({ type: 'hold' });
+      await this.sleep(this.context.restoreMs);
+      await node.service.start();
+      while (!candidate.isStopped && isReplaying(node)) await this.sleep(REPLAY_POLL_MS);
+    } finally {
+      early.end();
+    }
   }
 
   private sleep(ms: number): Promise<void> {

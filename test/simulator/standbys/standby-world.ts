@@ -18,6 +18,8 @@ export type StandbyWorld = {
   apartUntilMs: number;
   /** How much longer a load takes now. */
   loadMs: number;
+  /** How long a load takes now after the leases have been read. That part leaves its thread free. */
+  restoreMs: number;
   /** No process can load the store now. */
   isCorrupt: boolean;
 };

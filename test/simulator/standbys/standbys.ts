@@ -5,7 +5,7 @@ import { hasSingleIncidents } from '../plan.js';
 import { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import { HAZARDS } from './hazards.js';
-import { INCIDENTS, type Incident, type Scene } from './incidents.js';
+import { INCIDENTS, LARGE_STORE, type Incident, type Scene } from './incidents.js';
 import { Platform } from './platform.js';
 import { POOLER_INCIDENTS } from './pooler-incidents.js';
 import { poolingOf } from './pooling.js';
@@ -55,6 +55,7 @@ export class Standbys {
       note,
       apartUntilMs: isApart ? Infinity : 0,
       loadMs: 0,
+      restoreMs: 0,
       isCorrupt: false,
     };
     // Without a network between processes, the manual promises only that one at a time works.
@@ -80,12 +81,13 @@ export class Standbys {
     return this.world.nowMs >= this.world.plan.safetyMs;
   }
 
-  /** A fifth of the seeds also have processes that must not take over. */
+  /** A fifth of the seeds also have processes that must not take over, and another fifth a large store. */
   private get incidents(): readonly (readonly [string, Incident])[] {
     return Object.entries({
       ...INCIDENTS,
       ...(this.context.pooling === 'all' && POOLER_INCIDENTS),
       ...([4, 5].includes(this.world.plan.seed % 10) && HAZARDS),
+      ...([6, 7].includes(this.world.plan.seed % 10) && LARGE_STORE),
     });
   }
 
