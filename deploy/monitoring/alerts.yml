@@ -54,7 +54,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: 'A takeover in {{ $labels.job }} may lose locks at the default TTL'
+          summary: 'A takeover in {{ $labels.job }} would make calls wait over 2.5 s'
           description: Delete keys, lower LATCHKEY_HISTORY_REVISIONS, run closer to the database, or grow to three nodes.
 
       - alert: LatchkeyNodeNotReady

@@ -46,8 +46,9 @@ spec:
             preStop:
               exec: { command: [sleep, '5'] }
           # Four times the default quota. A standby needs as much once it takes over.
+          # Calls wait while a takeover loads the store, which takes CPU: docs/reference/health.md#size-of-a-takeover.
           resources:
-            requests: { cpu: 100m, memory: 1Gi }
+            requests: { cpu: 500m, memory: 1Gi }
             limits: { memory: 1Gi }
           securityContext:
             runAsNonRoot: true

@@ -182,7 +182,9 @@ describe('the reports', () => {
   it('warn of a distant database even for an empty store', async () => {
     const { standbys, findings } = await start();
     standbys.roundTripMs = 50;
-    expect(findings()).toEqual([expect.stringMatching(/a takeover may lose locks.* at 50 ms for each round trip/)]);
+    expect(findings()).toEqual([
+      expect.stringMatching(/a takeover makes calls wait about 6 s.* at 50 ms for each round trip/),
+    ]);
   });
 
   it('find another key under the same id, but not a rotation in progress', async () => {
@@ -199,7 +201,7 @@ describe('the reports', () => {
 
   it.each([
     [0.5, []],
-    [0.51, [expect.stringMatching(/^quota: a takeover may lose locks/)]],
+    [0.51, [expect.stringMatching(/^quota: a takeover makes calls wait about 3 s/)]],
   ])('add up the versions and the bytes of a takeover, at %d of each limit', async (share, expected) => {
     const { service, findings } = await start();
     const takeoverSize = takeoverSizeOf(

@@ -45,14 +45,17 @@ export function checkProcessEndpoints({ visits, newest }: Evidence): Finding[] {
   );
 }
 
+/** See docs/reference/health.md#size-of-a-takeover. */
+const LOAD_SECONDS_AT_LIMIT = 2.5;
+
 export function checkTakeoverSize({ newest }: Evidence): Finding[] {
   if (newest?.standby === undefined || newest.standby.takeoverSize.ratio <= 1) return [];
   const { versionCount, byteCount, roundTripMs, ratio } = newest.standby.takeoverSize;
   return [
     warning(
       [],
-      `a takeover may lose locks at the default TTL: it loads ${versionCount} versions of keys and ${sizeText(byteCount)} at ${roundTripMs} ms for each round trip, which is ${Math.round(100 * ratio)}% of the limit`,
-      'Delete keys, lower LATCHKEY_HISTORY_REVISIONS, run closer to the database, give the clients a longer sessionTtlMs, or grow to three nodes.',
+      `a takeover makes calls wait about ${Math.round(ratio * LOAD_SECONDS_AT_LIMIT)} s on a full core: it loads ${versionCount} versions of keys and ${sizeText(byteCount)} at ${roundTripMs} ms for each round trip, which is ${Math.round(100 * ratio)}% of the limit`,
+      'Delete keys, lower LATCHKEY_HISTORY_REVISIONS, run closer to the database, give the clients a longer requestTimeoutMs, or grow to three nodes.',
     ),
   ];
 }

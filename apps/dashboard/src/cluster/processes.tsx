@@ -47,10 +47,10 @@ export function TakeoverNotice({
 }: StandbyStatus): ReactNode {
   return (
     ratio > 1 && (
-      <Notice tone="warn" title="A takeover may lose locks at the default TTL">
+      <Notice tone="warn" title="A takeover makes calls wait over 2.5 s">
         It loads {formatCount(versionCount)} versions of keys and {formatBytes(byteCount)} at {roundTripMs} ms for each
         round trip. Run closer to the database, delete keys, lower LATCHKEY_HISTORY_REVISIONS, give the clients a longer
-        TTL, or grow to three nodes.
+        timeout, or grow to three nodes.
       </Notice>
     )
   );

@@ -39,7 +39,7 @@ const Standby = z.object({
   toleratedProcessFailures: z.int().describe('A failure of the database is never tolerated.'),
   takeoverSize: z
     .object({ versionCount: z.int(), byteCount: z.int(), roundTripMs: z.int(), ratio: z.number() })
-    .describe('What a takeover loads. Above a `ratio` of 1, it may lose locks at the default TTL.'),
+    .describe('What a takeover loads. Above a `ratio` of 1, calls other than renewals wait over 2.5 s.'),
 });
 
 export const Status = z.object({

@@ -66,5 +66,7 @@ function addStandbyGauges(registry: Registry, standby: StandbyStatus, isServing:
   gauge('latchkey_standby_tolerated_failures', 'Processes that can fail').set(standby.toleratedProcessFailures);
   gauge('latchkey_standby_unlinked_processes', 'Standbys that cannot reach this process').set(unlinked.length);
   gauge('latchkey_standby_builds', 'Different versions among the live processes').set(versions.size);
-  gauge('latchkey_standby_takeover_size_ratio', 'Above 1, a takeover may lose locks').set(standby.takeoverSize.ratio);
+  gauge('latchkey_standby_takeover_size_ratio', 'Above 1, a takeover makes calls wait over 2.5 s').set(
+    standby.takeoverSize.ratio,
+  );
 }

@@ -44,7 +44,7 @@ export type StandbyStatus = {
   readonly processes: readonly ProcessStatus[];
   /** How many processes can fail without an outage. A failure of the database is never tolerated. */
   readonly toleratedProcessFailures: number;
-  /** What a takeover loads, history included. Above a `ratio` of 1, it may lose locks at the default TTL. */
+  /** What a takeover loads, history included. Above a `ratio` of 1, calls other than renewals wait over 2.5 s. */
   readonly takeoverSize: {
     readonly versionCount: number;
     readonly byteCount: number;

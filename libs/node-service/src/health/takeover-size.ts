@@ -1,10 +1,7 @@
 import type { StandbyStatus } from '@latchkey/contracts';
 import type { StateReader } from '@latchkey/state-machine';
 
-/**
- * Either amount alone loads in about 2.5 s, which is what the default TTL leaves after a frozen process has been
- * noticed. docs/reference/health.md has the derivation.
- */
+/** Either amount alone loads in about 2.5 s, during which only renewals are served. See docs/reference/health.md. */
 export const MAX_TAKEOVER_VERSIONS = 200_000;
 export const MAX_TAKEOVER_BYTES = 160 * 1024 * 1024;
 /** Even on an empty store, a takeover takes some 120 round trips to the database. */
