@@ -243,6 +243,7 @@ function withoutKeys(election: Standbys): Standbys {
     },
     processes: () => election.processes().map((each) => ({ ...each, build: { ...each.build, keys: [] } })),
     refresh: () => election.refresh(),
+    checkLogins: (patienceMs) => election.checkLogins(patienceMs),
   };
 }
 
