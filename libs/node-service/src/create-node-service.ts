@@ -14,7 +14,7 @@ import { SchemaChecker } from './config/schema-checker.js';
 import { SessionOrder } from './config/session-order.js';
 import { ValidatingProposer } from './config/validating-proposer.js';
 import { EarlyRenewals } from './early-renewals/early-renewals.js';
-import { HeldFrames } from './early-renewals/held-frames.js';
+import { LoadGate } from './early-renewals/load-gate.js';
 import { ClusterHealth } from './health/cluster-health.js';
 import { ProcessHealth } from './health/process-health.js';
 import { ProcessStop } from './stopping/process-stop.js';
@@ -146,8 +146,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     askLeader: (handler, question) => node.askLeader(handler, question),
   });
   const scheduler = schedulerOf(clock);
-  const held = new HeldFrames(early, scheduler);
-  const connectionParts = { access, executor, watches, ...lockWatches, rollouts, limits: options, scheduler, held };
+  const connectionParts = { access, executor, watches, ...lockWatches, rollouts, limits: options, scheduler };
   return {
     node,
     early,
@@ -165,7 +164,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     auth: new AuthAdministration(access, reader, random),
     start,
     stop,
-    connect: (link, principal, slot) => new ClientConnection(connectionParts, link, principal, slot),
+    connect: (link, principal, slot) =>
+      new ClientConnection({ ...connectionParts, gate: new LoadGate(early, clock) }, link, principal, slot),
   };
 }
 

@@ -36,6 +36,8 @@ it('keeps a lock with a TTL of 2 s through a crash and a longer load, and renews
   await call(active, 'DELETE', `leases/${revoked.id}`);
   await using client = await connect({ endpoints: [standby.url], sessionTtlMs: TTL_MS, requestTimeoutMs: 60_000 });
   const lock = await client.lock('held').acquire();
+  await using hasty = await connect({ endpoints: [standby.url], requestTimeoutMs: 2 * TTL_MS });
+  await hasty.kv.put('k', 'before');
 
   await active.program.stop('SIGKILL');
   await standby.program.printed(/renewing leases while/);
@@ -52,8 +54,10 @@ it('keeps a lock with a TTL of 2 s through a crash and a longer load, and renews
   ];
   for (const lease of [old, recent]) expect(await renew(lease)).toMatchObject({ status: 200, lost: [] });
   expect(await socket.emitWithAck('lease:keepalive', old)).toMatchObject({ ok: true });
+  const givenUp = hasty.kv.put('k', 'never').catch((error: unknown) => error);
   expect(await Promise.race([...waiting, writes, sleep(3 * TTL_MS, 'all wait')])).toBe('all wait');
   expect(await standby.statusOf('/readyz')).toBe(200);
+  expect(await givenUp).toMatchObject({ code: 'UNAVAILABLE' });
   expect(standby.isActive).toBe(false);
 
   link.widen();

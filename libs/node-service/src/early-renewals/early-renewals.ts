@@ -37,7 +37,7 @@ export class EarlyRenewals {
 
   constructor(
     private readonly clock: Clock,
-    private readonly logger: PartLogger,
+    private readonly logger: Pick<PartLogger, 'info' | 'warn'>,
   ) {}
 
   /** What the state will be, as far as a connection and a renewal depend on it. Null unless leases are renewed here. */

@@ -24,7 +24,7 @@ import { answerBytes, refusalBytes } from './answer-bytes.js';
 import type { EvictionWatch, EvictionWatches } from '../locks/eviction-watches.js';
 import type { AccessControl } from '../auth/access-control.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
-import type { FrameReceiver, HeldFrames } from '../early-renewals/held-frames.js';
+import type { LoadGate } from '../early-renewals/load-gate.js';
 import type { ConnectionSlot } from '../limits/connection-slots.js';
 import { isEssential } from '../limits/request-rates.js';
 import type { RolloutWatch, RolloutWatches } from '../rollouts/rollout-watches.js';
@@ -62,7 +62,7 @@ export type ConnectionParts = {
   readonly rollouts: RolloutWatches;
   readonly limits: RequestLimits;
   readonly scheduler: Scheduler;
-  readonly held?: HeldFrames;
+  readonly gate?: LoadGate;
 };
 
 /**
@@ -84,7 +84,7 @@ const NO_RESULT = {};
  * Serves the requests of one client connection. The responses that become ready in one turn of the event loop share a
  * frame.
  */
-export class ClientConnection implements AnswerSink, WatchSink, FrameReceiver {
+export class ClientConnection implements AnswerSink, WatchSink {
   readonly unread: UnreadOutput = new UnreadOutput(
     () => this.gatheredAnswerBytes + this.encodingBytes + this.link.unsentBytes,
   );
@@ -122,22 +122,13 @@ export class ClientConnection implements AnswerSink, WatchSink, FrameReceiver {
   }
 
   /** Takes the requests of one frame. Each gets one response, now or later, as long as the connection lasts. */
-  receive(frame: ParsedFrame, byteCount = 0): void {
-    if (this.parts.held === undefined) this.execute(frame);
-    else this.parts.held.pass(this, frame, byteCount);
-  }
-
-  refuse(id: number, error: ErrorBody): void {
-    this.pendingCount += 1;
-    this.fail(id, error);
-  }
-
-  execute(frame: ParsedFrame): void {
+  receive(frame: ParsedFrame): void {
     const executable: IdentifiedRequest[] = [];
     for (const [id, value] of frame.requests) {
       this.pendingCount += 1;
       // Before validation, so that a refusal costs little.
-      const refusal = this.slot?.admit(isEssential(Object(value).op)) ?? null;
+      const op: unknown = Object(value).op;
+      const refusal = this.parts.gate?.refusal(id, op) ?? this.slot?.admit(isEssential(op)) ?? null;
       if (refusal !== null) {
         this.fail(id, refusal);
         continue;
@@ -207,7 +198,6 @@ export class ClientConnection implements AnswerSink, WatchSink, FrameReceiver {
   /** The connection is gone. Queue entries stay: the client asks again elsewhere, or they end with its lease. */
   close(): void {
     this.isClosed = true;
-    this.parts.held?.drop(this);
     for (const acquisition of this.waiting.values()) acquisition?.abandon();
     for (const watch of this.watches.values()) if (watch !== 'opening') this.parts.watches.close(watch);
     if (this.evictionWatch !== null) this.parts.evictions.close(this.evictionWatch);

@@ -167,7 +167,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     if (!client.socket.connected) return undefined;
     const frame = this.frameOf(message);
     if (frame === null) return this.receiveDense(client, message);
-    if (typeof frame === 'object') client.connection.receive(frame, message.byteLength);
+    if (typeof frame === 'object') client.connection.receive(frame);
     else this.refuse(client, frame);
     return undefined;
   }
@@ -175,7 +175,7 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
   private *receiveDense(client: Client, message: Buffer): Steps {
     try {
       const problem = yield* readDenseFrame(message.subarray(1), this.settings, (frame) => {
-        if (client.socket.connected) client.connection.receive(frame, message.byteLength);
+        if (client.socket.connected) client.connection.receive(frame);
       });
       if (problem !== null) this.refuse(client, problem);
     } catch (error) {
