@@ -7,6 +7,7 @@ import { JOB_MUTANTS } from './job-mutants.mjs';
 import { SERVER_MUTANTS } from './server-mutants.mjs';
 import { POOLER_MUTANTS } from './pooler-mutants.mjs';
 import { STANDBY_MUTANTS } from './standby-mutants.mjs';
+import { EARLY_RENEWAL_MUTANTS } from './early-renewal-mutants.mjs';
 import { TAKEOVER_MUTANTS } from './takeover-mutants.mjs';
 
 const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
@@ -28,6 +29,7 @@ export const MUTANTS = [
   ...POOLER_MUTANTS,
   ...COPY_MUTANTS,
   ...TAKEOVER_MUTANTS,
+  ...EARLY_RENEWAL_MUTANTS,
   // ── Raft: terms, votes, elections ────────────────────────────────────────────────────────────────────────────────
   {
     id: 'append-ignores-older-term',

@@ -100,8 +100,9 @@ export class Standbys {
     const repeated = seed % 100 === 0 ? incidents[(seed / 100) % incidents.length] : undefined;
     this.laws.allow({ cause: 'the first start', takeovers: 1, mayFailClients: false });
     await this.settle();
-    // Each kind comes once before any comes again, and the hazards come first.
-    const deck = random.shuffled(incidents).toSorted(([a], [b]) => Number(a in HAZARDS) - Number(b in HAZARDS));
+    // Each kind comes once before any comes again, and the hazards and the large store come first.
+    const first = { ...HAZARDS, ...LARGE_STORE };
+    const deck = random.shuffled(incidents).toSorted(([a], [b]) => Number(a in first) - Number(b in first));
     while (!this.isOver) {
       const [name, incident] = repeated ?? deck.pop() ?? random.pick(incidents);
       await world.sleep(random.between(0, 1_000));

@@ -6,9 +6,9 @@ import type { Command } from '../commands.js';
 import type { LeaseId } from '../ids.js';
 import { SECTIONS } from '../rows/state-rows.js';
 import { attachmentOf } from '../rows/version-rows.js';
-import { applyStep, workloads } from '../test-support/arbitrary-workload.js';
+import { applyStep, workloads, type WorkloadStep } from '../test-support/arbitrary-workload.js';
 import { del, delPrefix, enter, evict, grant, lease, leave, put, revoke, txn } from '../test-support/commands.js';
-import { expire } from '../test-support/lock-commands.js';
+import { expire, lockEnter, lockLeave, timedEnter } from '../test-support/lock-commands.js';
 import { rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 import { LeasePreview, PREVIEW_SECTIONS } from './lease-preview.js';
@@ -41,10 +41,36 @@ const tokensOf = ({ state }: TestMachine, leaseId: LeaseId): number[] =>
 
 const shorten: Command = { type: 'leaseCheckpoint', leaseId: lease(1), remainingTtlMs: 4_000, lessorTerm: 1 };
 
+const [names, sessions, holds] = [fc.constantFrom('a', 'b'), fc.constantFrom(1, 2), fc.constantFrom(11, 12, 13)];
+/** The kinds of locks that `workloads` leaves out. */
+const lockWorkloads = fc
+  .array(
+    fc.oneof(
+      fc.tuple(fc.constantFrom('a', 'b', 'a b'), sessions).map((args) => lockEnter(...args)),
+      fc.tuple(names, sessions).map((args) => lockLeave(...args)),
+      fc.tuple(names, sessions, holds).map((args) => timedEnter(...args)),
+      fc
+        .oneof(sessions, holds)
+        .map((number): Command => ({
+          type: 'leaseRetime',
+          leaseId: lease(number),
+          ttlMs: 3_000,
+          unchangedSince: null,
+        })),
+      holds.map((number): Command => ({ type: 'timedEnd', leaseId: lease(number) })),
+      holds.map((number) => grant(number)),
+      names.map(evict),
+    ),
+    { minLength: 10 },
+  )
+  .map((commands) =>
+    [grant(1), grant(2), ...commands].map((each): WorkloadStep => ({ type: 'plain', commands: [each] })),
+  );
+
 describe('a preview of the leases', () => {
   it('vouches only for what the whole state has, wherever the checkpoint is', () => {
     const vouched = { leases: 0, tokens: 0 };
-    const law = fc.property(workloads(40), fc.nat(), (all, cut) => {
+    const law = fc.property(fc.oneof(workloads(40), lockWorkloads), fc.nat(), (all, cut) => {
       const steps = all.filter(({ type }) => type !== 'bulk');
       const machine = new TestMachine();
       const granted = new Set<LeaseId>();
@@ -64,7 +90,7 @@ describe('a preview of the leases', () => {
         }
       }
     });
-    fc.assert(law, { seed: 1, numRuns: 300 });
+    fc.assert(law, { seed: 1, numRuns: 400 });
     expect(Math.min(vouched.leases, vouched.tokens)).toBeGreaterThan(100);
   });
 
