@@ -29,6 +29,7 @@ const SHARING_COMMANDS = new Set<Command['type']>([
   'lockLeave',
   'timedEnter',
   'timedEnd',
+  'leaseRetime',
 ]);
 
 /** What one batch did. */

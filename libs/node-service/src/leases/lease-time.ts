@@ -49,7 +49,7 @@ export async function holdInfo(
   throwIfDenied(guard.denial());
   const hold = reader.timedHold(id);
   if (hold === null) throw leaseNotFound();
-  const left = await leases.askRemaining(id, () => reader.lease(id)?.ttlMs);
+  const left = await leases.askRemainingOfHold(id, () => reader.lease(id)?.ttlMs);
   if (left === null) throw leaseNotFound();
   return { ...hold, id, names: hold.names.map(textOfBytes), ...left };
 }

@@ -1,6 +1,6 @@
 import { ReplicaError, type Clock, type Timer } from '@latchkey/replica';
 import type { ApplyResult, LeaseChange, LeaseId } from '@latchkey/state-machine';
-import { decodeAnswers, encodeQuestion, MAX_LEASES_PER_QUESTION } from './lessor-handler.js';
+import { decodeAnswers, encodeQuestion, MAX_LEASES_PER_QUESTION, type LessorQuestion } from './lessor-handler.js';
 import type { Remaining, RenewAnswer } from './lessor.js';
 
 export type LeaseClientOptions = {
@@ -45,6 +45,7 @@ const MAX_KNOWN_LEASES = 200_000;
  */
 export class LeaseClient {
   private gathering: Waiting[] = [];
+  private readonly queries: Waiting[] = [];
   private sendAtMs = Infinity;
   private sendTimer: Timer | null = null;
   private window = { endMs: 0, count: 0, wasBusy: false };
@@ -85,17 +86,21 @@ export class LeaseClient {
   }
 
   /** Asks the leader for the lease's remaining time. Null if the lease is gone. @throws ReplicaError */
-  askRemaining(leaseId: LeaseId, appliedTtlMs?: AppliedTtl): Promise<Remaining | null> {
+  askRemaining(leaseId: LeaseId): Promise<Remaining | null> {
     return this.settled(
       leaseId,
-      async () => {
-        const sentAtMs = this.options.clock.nowMs();
-        const question = encodeQuestion({ type: 'remaining', leaseIds: [leaseId] });
-        const [answer = 'gone'] = decodeAnswers(await this.options.askLeader(question));
-        return typeof answer === 'string' ? answer : this.promised(leaseId, answer, sentAtMs);
-      },
-      appliedTtlMs,
+      () => new Promise((resolve, reject) => void this.ask([{ leaseId, resolve, reject }], 'remaining')),
     );
+  }
+
+  /** The same for a timed hold. A client may ask about thousands, so the queries of one turn share a request. */
+  askRemainingOfHold(leaseId: LeaseId, appliedTtlMs: AppliedTtl): Promise<Remaining | null> {
+    const ask = (): Promise<RenewAnswer> =>
+      new Promise((resolve, reject) => {
+        if (this.queries.push({ leaseId, resolve, reject }) === 1)
+          this.options.clock.defer(() => this.askInParts(this.queries.splice(0), 'remaining'));
+      });
+    return this.settled(leaseId, ask, appliedTtlMs);
   }
 
   /** For display: 0 for a lease that has ended. Of those that the leader is unsure of, only a few are asked for again. @throws ReplicaError */
@@ -175,14 +180,18 @@ export class LeaseClient {
     const gathered = this.gathering;
     this.gathering = [];
     this.sendAtMs = Infinity;
-    for (let start = 0; start < gathered.length; start += MAX_LEASES_PER_QUESTION)
-      void this.ask(gathered.slice(start, start + MAX_LEASES_PER_QUESTION));
+    this.askInParts(gathered, 'renew');
   }
 
-  private async ask(waiting: readonly Waiting[]): Promise<void> {
+  private askInParts(gathered: readonly Waiting[], type: LessorQuestion['type']): void {
+    for (let start = 0; start < gathered.length; start += MAX_LEASES_PER_QUESTION)
+      void this.ask(gathered.slice(start, start + MAX_LEASES_PER_QUESTION), type);
+  }
+
+  private async ask(waiting: readonly Waiting[], type: LessorQuestion['type']): Promise<void> {
     const sentAtMs = this.options.clock.nowMs();
     try {
-      const question = encodeQuestion({ type: 'renew', leaseIds: waiting.map(({ leaseId }) => leaseId) });
+      const question = encodeQuestion({ type, leaseIds: waiting.map(({ leaseId }) => leaseId) });
       const answers = decodeAnswers(await this.options.askLeader(question));
       waiting.forEach(({ leaseId, resolve }, index) => {
         const answer = answers[index] ?? 'gone';

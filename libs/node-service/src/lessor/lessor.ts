@@ -206,6 +206,7 @@ export class Lessor {
           return this.count(run, { ...change, remainingMs: change.ttlMs, isCheckpointed: false });
         retime(lease, change.ttlMs, this.options.clock.nowMs());
         if (lease.dueMs !== Infinity && nextDueMs(lease) < lease.dueMs) schedule(run, lease);
+        this.ensureRenewal(lease);
         return;
       case 'ended':
         run.leases.delete(change.leaseId);
@@ -218,6 +219,17 @@ export class Lessor {
         // Another checkpoint may be in flight behind it: see `propose`.
         return;
     }
+  }
+
+  /** The node that asked for a new TTL may die before its renewal. Queries would then miss the extension for good. */
+  private ensureRenewal(lease: CountedLease): void {
+    if (lease.awaitsRenewalUntilMs === 0) return;
+    this.options.clock.setTimer(RETRY_DELAY_MS, () => {
+      if (lease.awaitsRenewalUntilMs === 0 || this.run?.leases.get(lease.leaseId) !== lease) return;
+      void this.renew([lease.leaseId])
+        .catch(ignoreReplicaError)
+        .then(() => this.ensureRenewal(lease));
+    });
   }
 
   private count(

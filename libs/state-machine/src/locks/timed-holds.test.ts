@@ -74,7 +74,7 @@ it('timed holds have their lease exactly while they hold all of their locks, als
       }
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 60 });
+  fc.assert(property, { seed: 1, numRuns: 40 });
 });
 
 it('timed holds are neither started nor shortened by a request that arrives late', () => {

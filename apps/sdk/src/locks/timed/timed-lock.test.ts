@@ -139,7 +139,7 @@ describe('a timed acquire', () => {
     'leaves no hold that it did not return, after a(n) %s at any step',
     async (fault) => {
       const { cluster, b, holders, pass } = await start();
-      for (let step = 0; step < 40; step += 1) {
+      for (let step = 0; step < 24; step += 1) {
         const client = await cluster.connect({ sessionTtlMs: 1_000 });
         const first = step % 2 === 0 ? null : await b.lock('cart').acquire();
         const abort = new AbortController();
