@@ -26,8 +26,13 @@ export const BRIEF: Readonly<Record<string, string>> = {
   'docs/start/concepts.md lease': 'await lease.revoke();',
 };
 
-/** Takes a lock only for `latchkey locks` to list after a failover. It does no work under it, and needs its page's pair of processes. */
-export const IDLE: readonly string[] = ['docs/operate/one-postgres.md service'];
+/** Examples that do no work under what they hold. */
+export const IDLE: readonly string[] = [
+  // Takes a lock only for `latchkey locks` to list after a failover, and needs its page's pair of processes.
+  'docs/operate/one-postgres.md service',
+  // An adapter without state: each call succeeds or throws.
+  'examples/verrou',
+];
 
 const MAX = 'payments/limits/max';
 const alone: Blocks = (_, own) => [{ ...own, terminal: 'example' }];
