@@ -3,6 +3,7 @@ import { COPY_MUTANTS } from './copy-mutants.mjs';
 import { CRON_MUTANTS } from './cron-mutants.mjs';
 import { EMBEDDED_STORE_MUTANTS } from './embedded-store-mutants.mjs';
 import { SDK_MUTANTS } from './sdk-mutants.mjs';
+import { TIMED_MUTANTS } from './timed-mutants.mjs';
 import { JOB_MUTANTS } from './job-mutants.mjs';
 import { SERVER_MUTANTS } from './server-mutants.mjs';
 import { POOLER_MUTANTS } from './pooler-mutants.mjs';
@@ -21,6 +22,7 @@ const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
 export const MUTANTS = [
   ...EMBEDDED_STORE_MUTANTS,
   ...SDK_MUTANTS,
+  ...TIMED_MUTANTS,
   ...JOB_MUTANTS,
   ...CRON_MUTANTS,
   ...SERVER_MUTANTS,

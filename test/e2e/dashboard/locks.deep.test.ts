@@ -127,3 +127,9 @@ it('pages and searches locks, and fits a narrow window', async () => {
   await expect.poll(right, PATIENT).toBeLessThan(375);
   await ui.expectAccessible();
 });
+
+it('shows the time that a timed lock has left', async () => {
+  await using _hold = await (await client()).timedLock('cart/7', { ttlMs: 600_000 }).acquire({ owner: 'checkout' });
+  const ui = await Dashboard.open(`${url}#/locks`);
+  await ui.expectRows('Held locks', [/^cart\/7 .*checkout.*timed, .+ left of 10/]);
+});

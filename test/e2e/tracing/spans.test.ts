@@ -314,3 +314,21 @@ it('takes a lock although a subscriber has set a wrong traceparent', async () =>
     '{"mode":"exclusive"}',
   ]);
 });
+
+it('the spans of a timed lock have its TTL, and tell a release elsewhere from a loss', async () => {
+  const { id } = await a.timedLock('x', { ttlMs: HOUR_MS }).acquire();
+  const next = b.timedLock('x', { ttlMs: 1_000 }).acquire();
+  await settle();
+  await (await b.timedLock('x', { ttlMs: HOUR_MS }).resume(id))?.release();
+  await next;
+  await cluster.advanceTime(1_000);
+  expect(outcomes(HOLD)).toEqual([
+    ['ended_elsewhere', SpanStatusCode.UNSET],
+    ['lost', SpanStatusCode.ERROR],
+  ]);
+  expect(telemetry.spans(HOLD)[1]?.attributes).toMatchObject({
+    'latchkey.lock.ttl_ms': 1_000,
+    'latchkey.lock.remaining_ms': 0,
+  });
+  expect(linksOf(telemetry.spans(WAIT)[1])).toEqual([idOf(telemetry.spans(WAIT)[0])]);
+});

@@ -14,6 +14,7 @@ import { soakCommand } from './soak/soak-command.js';
 import { standbyCommand } from './standby/standby-command.js';
 import { startCommand } from './start/start-command.js';
 import { syncCommand } from './sync/sync-command.js';
+import { timedCommand } from './timed/timed-command.js';
 
 const program = new Command('bench')
   .description('Measures clusters of three nodes on this machine, fsync on.')
@@ -38,6 +39,7 @@ program.addCommand(storesCommand());
 program.addCommand(httpCommand());
 program.addCommand(partitionsCommand());
 program.addCommand(jobsCommand());
+program.addCommand(timedCommand());
 program.addCommand(syncCommand());
 program.addCommand(standbyCommand());
 program.addCommand(limitsCommand());
