@@ -11,8 +11,9 @@ import { snapshotAt } from '../snapshots.js';
 import { basesOf } from './bases.js';
 import { Fingerprints } from './fingerprints.js';
 import type { Value } from './json-values.js';
+import type { Sides } from './key-values.js';
 import { ownershipOf, shapeOf, type Ownership, type Viewer } from './ownership.js';
-import { compareThreeWays, type Comparison, type Sides } from './three-way.js';
+import { compareThreeWays, type Comparison } from './three-way.js';
 
 export type FileRequest = SyncFile & SyncContext;
 
