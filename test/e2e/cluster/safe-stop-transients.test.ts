@@ -23,9 +23,9 @@ it('a node waits while the third voter rejoins as a learner', async () => {
   await cluster.wipe('n3');
   await cluster.clock.advance(10_000);
   expect(cluster.at('n1').node.replica.status().membership.learners).toEqual(['n3']);
-  expect(await ask()).toEqual({ safe: false, reason: 'n3 has not regained its vote yet' });
+  expect(await ask()).toEqual({ safe: false, code: 'NEEDED', reason: 'n3 has not regained its vote yet' });
   cluster.network.loses = () => false;
-  expect(await askFor(20_000)).toEqual({ safe: true, reason: 'n2, n3 have a majority without it' });
+  expect(await askFor(20_000)).toEqual({ safe: true, code: 'SPARE', reason: 'n2, n3 have a majority without it' });
 });
 
 it('a brief loss of the majority does not end a wait, but a lasting one does', async () => {
@@ -35,7 +35,11 @@ it('a brief loss of the majority does not end a wait, but a lasting one does', a
   cluster.isolate('n2');
   cluster.isolate('n1');
   expect(await askFor(8_000)).toMatchObject({ safe: false, reason: expect.stringContaining('lost its majority') });
-  expect(await askFor(15_000)).toEqual({ safe: true, reason: 'the cluster has already lost its majority' });
+  expect(await askFor(15_000)).toEqual({
+    safe: true,
+    code: 'OUTAGE',
+    reason: 'the cluster has already lost its majority',
+  });
 });
 
 it('a new wait gives a voter that is starting the time to take part', async () => {
@@ -46,7 +50,11 @@ it('a new wait gives a voter that is starting the time to take part', async () =
   await cluster.clock.advance(5_000);
   expect(cluster.at('n2').status.whyNotReady()).toMatch(/identity of this store; that needs a majority/);
   expect(await askFor(10_000)).toMatchObject({ safe: false });
-  expect(await askFor(10_000)).toEqual({ safe: true, reason: 'the cluster has already lost its majority' });
+  expect(await askFor(10_000)).toEqual({
+    safe: true,
+    code: 'OUTAGE',
+    reason: 'the cluster has already lost its majority',
+  });
 });
 
 describe.each([[[]], [['n1']]])('beside two voters, after a restart of %j, an absent learner', (restarted) => {
@@ -65,7 +73,11 @@ describe.each([[[]], [['n1']]])('beside two voters, after a restart of %j, an ab
     await addAgain(cluster);
     for (const id of restarted) await cluster.restart(id);
     await cluster.clock.advance(5_000);
-    expect(await ask()).toEqual({ safe: true, reason: expect.stringContaining('fewer than three voters') });
+    expect(await ask()).toEqual({
+      safe: true,
+      code: 'OUTAGE',
+      reason: expect.stringContaining('fewer than three voters'),
+    });
   });
 
   it.each(['an initial', 'an added'])('is waited for if it is %s voter that lost its store', async (kind) => {
@@ -83,6 +95,6 @@ describe.each([[[]], [['n1']]])('beside two voters, after a restart of %j, an ab
     cluster.isolate('n3');
     for (const id of restarted) await cluster.restart(id);
     await cluster.clock.advance(5_000);
-    expect(await askFor(20_000)).toEqual({ safe: false, reason: 'n3 has not regained its vote yet' });
+    expect(await askFor(20_000)).toEqual({ safe: false, code: 'NEEDED', reason: 'n3 has not regained its vote yet' });
   });
 });

@@ -121,5 +121,10 @@ export const SafeToStopResponse = z.object({
   nodeId: z.string(),
   process: z.string().optional().describe('With standbys: the process that the verdict is for.'),
   safe: z.boolean(),
+  code: z
+    .enum(['SPARE', 'OUTAGE', 'NEEDED'])
+    .describe(
+      'SPARE: the cluster goes on without it. OUTAGE: it may stop, but the cluster may then be down. NEEDED: it must wait.',
+    ),
   reason: z.string(),
 });

@@ -5,7 +5,7 @@ import { QUICK_BEAT_MS, SILENCE_MS } from '../standby/election-times.js';
 import type { KnownProcess } from '../standby/standbys.js';
 import { wireError } from '../wire/wire-error.js';
 import { STOPPING_MS, WAITING_MS } from './safe-stop.js';
-import type { StopVerdict } from './stop-verdict.js';
+import { outage, spare, unsafe, type StopVerdict } from './stop-verdict.js';
 
 type ProcessStopParts = {
   readonly health: ProcessHealth;
@@ -23,7 +23,6 @@ type StopRequest = {
   readonly takeTurns: boolean;
 };
 
-const unsafe = (reason: string): StopVerdict => ({ safe: false, reason });
 const UNCHECKED = unsafe('the other processes cannot be checked, because the database does not respond');
 const ONLY_COPY = unsafe('the store is corrupt, and this process has the only good copy (see STORE_CORRUPT)');
 
@@ -81,14 +80,12 @@ export class ProcessStop {
     if (verdict.safe || takeTurns) return verdict;
     const isLeaving = (other: KnownProcess): boolean =>
       health.isAboutToStop(other) || clock.nowMs() < (this.waitingUntilMs.get(other.contact.publicKey) ?? -Infinity);
-    return others.filter(isRunning).every(isLeaving)
-      ? { safe: true, reason: 'all processes that run are being stopped' }
-      : verdict;
+    return others.filter(isRunning).every(isLeaving) ? outage('all processes that run are being stopped') : verdict;
   }
 
   private judgeStandby(active: KnownProcess): StopVerdict {
     const problem = this.parts.health.problemOf(active);
-    return { safe: problem === null, reason: `${active.name} ${problem ?? 'goes on serving'}` };
+    return problem === null ? spare(`${active.name} goes on serving`) : unsafe(`${active.name} ${problem}`);
   }
 
   private judgeActive(others: readonly KnownProcess[], hasBeaten: (other: KnownProcess) => boolean): StopVerdict {
@@ -97,7 +94,7 @@ export class ProcessStop {
     const leaving = others.find((other) => mayReturn(other) && health.isAboutToStop(other));
     if (leaving !== undefined) return unsafe(`${leaving.name} is about to stop`);
     const successor = others.find((other) => health.problemOf(other) === null && hasBeaten(other));
-    if (successor !== undefined) return { safe: true, reason: `${successor.name} can take over` };
+    if (successor !== undefined) return spare(`${successor.name} can take over`);
     if (others.length === 0) return unsafe('it has no standby; start one, or accept an outage with --shutdown');
     const doubtOf = ({ isLoginStale }: KnownProcess): string =>
       isLoginStale === true ? 'has not shown yet that it can log in' : 'sends no heartbeat';

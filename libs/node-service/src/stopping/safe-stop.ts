@@ -3,7 +3,7 @@ import type { ClusterNode } from '../cluster/cluster-node.js';
 import { LOADING } from '../cluster/node-status.js';
 import type { ClusterHealth, ProbedMember } from '../health/cluster-health.js';
 import type { PartLogger } from '../ports/loggers.js';
-import { stopVerdict, type StopIntent, type StopVerdict, type VoterReport } from './stop-verdict.js';
+import { stopVerdict, unsafe, type StopIntent, type StopVerdict, type VoterReport } from './stop-verdict.js';
 
 /** How long this node counts as waiting to stop. The caller asks every second, so it has given up by then. */
 export const WAITING_MS = 5_000;
@@ -89,18 +89,18 @@ export class SafeStop {
       .filter((member) => mayRegainVote(member, members) && (member.connected || voters.length > 1))
       .map(({ id }) => id);
     const situation = { nodeId, hasLeader: leaderId !== null, isChangingMembers, voters, rejoining, takeTurns };
-    const { safe, reason, isFutile, mayPass } = stopVerdict(situation);
+    const { safe, code, reason, isFutile, mayPass } = stopVerdict(situation);
     const nowMs = clock.nowMs();
     const firstMs = this.doubt !== null && nowMs < this.doubt.lastMs + STOPPING_MS ? this.doubt.firstMs : nowMs;
     this.doubt = mayPass ? { firstMs, lastMs: nowMs } : null;
     if (mayPass ? nowMs < firstMs + RECOVERY_MS : isFutile && takeTurns && nowMs < this.neededAtMs + RECOVERY_MS)
-      return { safe: false, reason: `${reason}; waiting up to ${RECOVERY_MS / 1_000} s for that to change` };
+      return unsafe(`${reason}; waiting up to ${RECOVERY_MS / 1_000} s for that to change`);
     // A node that has just lost all its peers still names a leader for a moment. That does not show that it was needed.
     if (safe) this.neededAtMs = -Infinity;
     else if (members.some(({ id, connected }) => connected && id !== nodeId)) this.neededAtMs = nowMs;
     // Waiting cannot repair a store, and the restore that does needs this stop.
     const hasOnlyCopy = voters.length === 1 && voters[0]?.id === nodeId && node.corruptionFoundBy !== null;
-    return { safe, reason: hasOnlyCopy ? `${reason}; ${ONLY_COPY}` : reason };
+    return { safe, code, reason: hasOnlyCopy ? `${reason}; ${ONLY_COPY}` : reason };
   }
 }
 

@@ -29,7 +29,10 @@ export type StopSituation = {
   readonly takeTurns: boolean;
 };
 
-export type StopVerdict = { readonly safe: boolean; readonly reason: string };
+/** `SPARE`: the cluster goes on without it. `OUTAGE`: it may stop, although the cluster may then be down. `NEEDED`: it must wait. */
+type StopCode = 'SPARE' | 'OUTAGE' | 'NEEDED';
+
+export type StopVerdict = { readonly safe: boolean; readonly code: StopCode; readonly reason: string };
 
 export type Judgement = StopVerdict & {
   /** The node may stop only because waiting cannot help as things are. */
@@ -41,9 +44,10 @@ export type Judgement = StopVerdict & {
 const LOST = 'the cluster has already lost its majority';
 const CHANGING = 'a change of the membership is in progress';
 
-const futile = (reason: string): Judgement => ({ safe: true, reason, isFutile: true });
-const safe = (reason: string): StopVerdict => ({ safe: true, reason });
-const unsafe = (reason: string): StopVerdict => ({ safe: false, reason });
+export const spare = (reason: string): StopVerdict => ({ safe: true, code: 'SPARE', reason });
+export const outage = (reason: string): StopVerdict => ({ safe: true, code: 'OUTAGE', reason });
+export const unsafe = (reason: string): StopVerdict => ({ safe: false, code: 'NEEDED', reason });
+const futile = (reason: string): Judgement => ({ ...outage(reason), isFutile: true });
 
 /** Whether the node can stop without costing the cluster a majority that waiting would have kept. */
 export function stopVerdict(situation: StopSituation): Judgement {
@@ -61,7 +65,7 @@ export function stopVerdict(situation: StopSituation): Judgement {
   if (!hasLeader && running.length + 1 < majority)
     return isChangingMembers && running.length > 0 ? { ...futile(LOST), mayPass: true } : futile(LOST);
   if (!takeTurns && running.length > 0 && running.every(({ report }) => report !== null && report.intent !== null))
-    return safe('all voters that run are being stopped');
+    return outage('all voters that run are being stopped');
   const verdict = isChangingMembers ? unsafe(CHANGING) : majorityVerdict(others, majority, rejoining);
   if (verdict.safe) return verdict;
   if (!mayVote(own)) return { ...futile('it does not vote at the moment'), mayPass: true };
@@ -74,13 +78,13 @@ const mayVote = ({ report }: Voter): boolean => report?.takesPart !== false;
 function nonVoterVerdict({ voters, isChangingMembers }: StopSituation): StopVerdict {
   if (isChangingMembers) return unsafe(CHANGING);
   const isUnconfirmed = voters.some(({ isConnected }) => isConnected) && voters.every(({ report }) => report === null);
-  return isUnconfirmed ? unsafe('no voter reports the membership') : safe('it is not a voter');
+  return isUnconfirmed ? unsafe('no voter reports the membership') : spare('it is not a voter');
 }
 
 function majorityVerdict(others: readonly Voter[], majority: number, rejoining: readonly string[]): StopVerdict {
   const healthy = others.filter((voter) => problemOf(voter) === null);
   const group = connectedGroup(healthy, majority);
-  if (group !== null) return safe(`${group.map(({ id }) => id).join(', ')} have a majority without it`);
+  if (group !== null) return spare(`${group.map(({ id }) => id).join(', ')} have a majority without it`);
   const problems = others.flatMap((voter) => problemOf(voter) ?? []);
   const gaps = healthy.flatMap((one, index) =>
     healthy

@@ -14,9 +14,17 @@ const POLL_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** One lost response must not end the wait, and a node that does not run must not prolong it. */
 const MAX_FAILURES = 3;
+/** Nodes before 0.7 send no code. These are their reasons for the code SPARE. */
+const SPARE_BEFORE_CODES = /have a majority|not a voter|can take over|goes on serving/;
 
 type Flags = { readonly nodeId?: string; readonly process?: string; readonly shutdown?: true };
-type Verdict = { readonly nodeId: string; readonly process?: string; readonly safe: boolean; readonly reason: string };
+type Verdict = {
+  readonly nodeId: string;
+  readonly process?: string;
+  readonly safe: boolean;
+  readonly reason: string;
+  readonly isSpare: boolean;
+};
 
 export function addWaitSafeToStopCommand(program: Command, output: Output): void {
   const wait = program
@@ -36,10 +44,15 @@ export function addWaitSafeToStopCommand(program: Command, output: Output): void
     if (!flags.nodeId && !flags.process && options.endpoints.length > 1)
       throw usageError('name the node with --node-id, or give only its URL in --endpoints');
     const isLimited = command.getOptionValueSourceWithGlobals('timeout') === 'cli';
-    const verdict = await waitUntilSafe(options, flags, isLimited ? options.timeoutMs : Infinity, output);
+    const { isSpare, ...verdict } = await waitUntilSafe(
+      options,
+      flags,
+      isLimited ? options.timeoutMs : Infinity,
+      output,
+    );
     if (options.json) return output.json(verdict);
     output.line(`${verdict.process ?? verdict.nodeId} may stop: ${verdict.reason}`);
-    if (/have a majority|not a voter|can take over|goes on serving/.test(verdict.reason)) return;
+    if (isSpare) return;
     if (verdict.process !== undefined) output.note('warning: the cluster will be down until a process starts');
     else
       output.note(`warning: the cluster may have no majority until ${verdict.nodeId} is back; do not erase its store`);
@@ -90,10 +103,11 @@ async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint
   for (const endpoint of options.endpoints) {
     try {
       const answer = await requestJson({ ...options, endpoints: [endpoint], timeoutMs }, request);
-      const { nodeId, process, safe, reason } = answer;
+      const { nodeId, process, safe, code, reason } = answer;
       if (typeof nodeId !== 'string' || typeof safe !== 'boolean' || typeof reason !== 'string')
         throw usageError(`${endpoint} did not respond with a verdict; check the endpoint URL`);
-      return { endpoint, verdict: { nodeId, ...(typeof process === 'string' && { process }), safe, reason } };
+      const isSpare = code === undefined ? SPARE_BEFORE_CODES.test(reason) : code === 'SPARE';
+      return { endpoint, verdict: { nodeId, ...(typeof process === 'string' && { process }), safe, reason, isSpare } };
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
       errors.push(error);
