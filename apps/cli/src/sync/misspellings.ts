@@ -1,4 +1,5 @@
-// A new key and a dropped key are each harmless. Together, with like names, they are probably a typing mistake.
+// A new key and a dropped key are each harmless. Together, with like names and values, they are probably a typing mistake.
+import { isDeepStrictEqual } from 'node:util';
 import type { InstanceVerdict } from '@latchkey/sdk';
 import { isFallback, overlap, type Effect } from '../effects/effects.js';
 import { isWithin, reads, type Changes, type Stack } from '../effects/fleet.js';
@@ -16,6 +17,8 @@ type Evidence = {
 
 /** Beyond this many new keys, a change is a new structure, and the most likely ones are enough. */
 const MAX_COMPARED_KEYS = 200;
+/** As in `maximum` for `max`, or `timeoutMs` for `timeout`. */
+const MAX_ENDING_LETTERS = 4;
 
 /** The innermost places that the changes add or remove. */
 export function placesOf(changes: Changes, side: 'added' | 'removed'): readonly Place[] {
@@ -69,7 +72,7 @@ export function misspellingsOf(
 const isFlag = ({ value }: Place): boolean => 'state' in Object(value) && 'variants' in Object(value);
 
 /** Names are alike if the part in which they differ is. A loose likeness counts only for a key of the same file that nothing uses. */
-function areAlike(one: Place, other: Place, isUnused: boolean): boolean {
+export function areAlike(one: Place, other: Place, isUnused: boolean): boolean {
   const isStray = isUnused && one.namespace === other.namespace;
   const [left, right] = [one.path.split('/'), other.path.split('/')];
   const bare = (names: readonly string[]): string =>
@@ -90,7 +93,35 @@ function areAlike(one: Place, other: Place, isUnused: boolean): boolean {
   // Flags often have the same value, and names such as `test-1` and `test-2`.
   if (isFlag(one))
     return old.replaceAll(/\d/g, '') !== now.replaceAll(/\d/g, '') && editDistance(old, now) <= Math.min(2, allowed);
-  return (isStray && (old.includes(now) || now.includes(old))) || editDistance(old, now) <= allowed;
+  if (!couldReplace(one.value, other.value)) return false;
+  const [oldWords, newWords] = [wordsOf(one.path), wordsOf(other.path)];
+  const [gone, come] = [without(oldWords, newWords), without(newWords, oldWords)];
+  // Shared words make names close, as `minPoolSize` and `maxPoolSize`, and are no sign of a slip.
+  const slips = Math.max(1, Math.floor(Math.max(gone.length, come.length) / 3));
+  if (editDistance(old, now) <= Math.min(allowed, slips)) return !/^\d+ \d+$/.test(`${gone} ${come}`);
+  if (!isStray || !(old.includes(now) || now.includes(old))) return false;
+  const hasOtherEnding =
+    (old.startsWith(now) || now.startsWith(old)) && Math.abs(old.length - now.length) <= MAX_ENDING_LETTERS;
+  // A further word often names another setting, as `maxRetries` beside `max`, so the value must have moved too.
+  const hasMoved =
+    (gone === '' || come === '') && typeof one.value !== 'boolean' && isDeepStrictEqual(one.value, other.value);
+  return hasOtherEnding || hasMoved;
+}
+
+const wordsOf = (path: string): readonly string[] =>
+  (path.match(/\p{Lu}+(?!\p{Ll})|\p{Lu}?[^\P{L}\p{Lu}]+|\p{N}+/gu) ?? []).map((word) => word.toLowerCase());
+
+const without = (words: readonly string[], others: readonly string[]): string =>
+  words.filter((word) => !others.includes(word)).join('');
+
+/** A misspelt key has a value that was meant for the old one. In an env file, a number or a switch is text. */
+function couldReplace(one: unknown, other: unknown): boolean {
+  const kindOf = (value: unknown): string => {
+    if (typeof value !== 'string') return typeof value;
+    if (/^-?\d+(\.\d+)?$/.test(value)) return 'number';
+    return /^(true|false)$/i.test(value) ? 'boolean' : 'string';
+  };
+  return one === null || other === null || kindOf(one) === kindOf(other);
 }
 
 /** Insertions, deletions, replacements and swaps of neighbours count as one each. */
