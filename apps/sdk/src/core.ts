@@ -10,7 +10,9 @@ export type { Rollout } from './config/rollouts/rollout.js';
 export {
   commitFiles,
   planFiles,
+  relabel,
   syncFile,
+  undoAll,
   type PlannedFolder,
   type SettingEdit,
   type SyncedFile,

@@ -108,6 +108,7 @@ export type {
 export type {
   HandEdit,
   HiddenSetting,
+  LayerOverrides,
   JointAnswers,
   SyncContext,
   SyncFile,

@@ -46,6 +46,8 @@ export type ConfigWarning = {
  * - `SHARED`: another source's file has a key that a sync adopts or drops.
  * - `OTHER_AUTHOR`: a sync without a source deletes what another author synced.
  * - `OTHER_SOURCE`: another source's key overrides a file's value, or is not taken over.
+ * - `OLD_NAMESPACE`: a new folder's file has no readers, and services read its keys from another namespace.
+ * - `PART_OF_COMMIT`: an undo or rollback leaves what the same commit changed in other namespaces.
  * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
  * - `HIDES_EDIT`: a file would hide a hand edit or a secret of another layer. Only older CLIs get it.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.

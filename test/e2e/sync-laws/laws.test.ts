@@ -12,7 +12,7 @@ const SEEDS = Array.from({ length: SEED_COUNT }, (_, index) => FIRST_SEED + inde
 /** Shortening a sequence takes dozens of runs. */
 const TIMEOUT_MS = 600_000;
 const EVENTS = [
-  ...['synced by platform', 'synced by shop', 'reverted', 'edit kept', 'edit ended'],
+  ...['synced by platform', 'synced by shop', 'reverted', 'edit kept', 'edit ended', 'no effect'],
   ...['hand', 'secret', 'source', 'invalid'].map((evidence) => `refused: ${evidence}`),
 ];
 

@@ -1,8 +1,9 @@
 // The four laws of a sync. Each yields what an observed sync has done against it.
 import { FILES, isValid, LAYERS, NAMESPACES, SERVICES, shareService, SOURCES } from './company.js';
 import type { Folder, Namespace, Service, Source } from './company.js';
-import { changedKeys, differences, isSame, isTree, keysOf, merged, overlap, show, valueAt } from './settings.js';
-import type { Json, Keys, Path, Tree } from './settings.js';
+import { planTellsAll } from './reader-side.js';
+import { changedKeys, isSame, isTree, keysOf, merged, overlap, show, textsIn, valueAt } from './settings.js';
+import type { Json, Keys, Tree } from './settings.js';
 import type { Answer } from './stage.js';
 import type { Commit, HandEdit } from './steps.js';
 
@@ -25,8 +26,6 @@ export type Observed = Pick<Commit, 'source' | 'options'> & {
   readonly validated: Readonly<Record<Service, readonly Tree[]>>;
 };
 export type Violation = readonly [rule: string, detail: string];
-type Effect = { readonly service: string; readonly path: string; readonly before?: Json; readonly after?: Json };
-type Plan = { readonly effects: readonly Effect[]; readonly hiddenLayers: readonly { readonly service: string }[] };
 
 export const REFUSED = 10;
 
@@ -136,36 +135,6 @@ function* keepsHandEdits({ edits, synced, source, folder, options, before, after
         )
           yield [`3: ${what} is hidden`, `${service} loses ${text} of ${namespace}/${key}`];
   }
-}
-
-const textsIn = (value: unknown): readonly string[] => show(value).match(/v\d+v/g) ?? [];
-
-function* planTellsAll({ plan, sync, before, after, options, edits }: Observed): Generator<Violation> {
-  if (plan.code !== sync.code) yield ['4: the plan ends otherwise', `${plan.code}, and the sync with ${sync.code}`];
-  if (plan.code !== 0 || sync.code !== 0) return;
-  const { effects, hiddenLayers }: Plan = JSON.parse(plan.stdout);
-  for (const service of SERVICES) {
-    if (options.includes('narrow') && hiddenLayers.some((each) => each.service === service)) continue;
-    const [old, now] = [viewOf(before.stored, service), viewOf(after.stored, service)];
-    const own = effects.filter((each) => each.service === service);
-    for (const path of differences(old, now)) {
-      const [was, is] = [valueAt(old, path), valueAt(now, path)];
-      const isMasked = edits.some(({ type, key }) => type === 'secret' && overlap(key, path.join('/')));
-      // Items of a list, and the order of a map, may be told in parts.
-      const isInParts = [Array.isArray, isTree].some((isKind) => isKind(was) && isKind(is));
-      const isTold = own.some((effect) =>
-        isMasked || isInParts ? overlap(effect.path, path.join('/')) : tells(effect, path, [was, is]),
-      );
-      if (!isTold)
-        yield ['4: the plan omits a change', `${service} sees ${path.join('/')}: ${show(was)} → ${show(is)}`];
-    }
-  }
-}
-
-function tells(effect: Effect, path: Path, sides: readonly (Json | undefined)[]): boolean {
-  const depth = path.findIndex((_, at) => path.slice(0, at + 1).join('/') === effect.path) + 1;
-  const told = [effect.before, effect.after].map((side) => valueAt(side, path.slice(depth)));
-  return depth > 0 && told.every((side, at) => isSame(side, sides[at]) || side === '********');
 }
 
 /** Why a sync of these files may be refused; null if nothing speaks against it. */

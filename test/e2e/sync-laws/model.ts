@@ -93,6 +93,7 @@ export class Model {
     yield* violationsOf(observed);
     this.events.add(sync.code === 0 ? `synced by ${source}` : `refused: ${evidenceOf(observed)}`);
     if (sync.code !== 0) return observed;
+    if (plan.stdout.includes('"shadowed":[{')) this.events.add('no effect');
 
     this.synced[source] = folder;
     this.edits = edits.filter((edit) => this.stands(edit, observed));

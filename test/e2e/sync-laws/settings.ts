@@ -60,3 +60,5 @@ export function differences(before: Json | undefined, after: Json | undefined, p
   );
   return inner.length === 0 ? [path] : inner;
 }
+
+export const textsIn = (value: unknown): readonly string[] => show(value).match(/v\d+v/g) ?? [];

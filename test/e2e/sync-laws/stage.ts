@@ -73,6 +73,13 @@ export class Stage implements AsyncDisposable {
     await config.waitForInstances((await write(config)).revision);
   }
 
+  async connect(labels: Readonly<Record<string, string>>): Promise<Latchkey> {
+    const { url, token } = this.site;
+    const client = await connect({ endpoints: [url], token, labels, sessionTtlMs: SESSION_TTL_MS });
+    this.cleanups.push(() => client.close());
+    return client;
+  }
+
   async serve(name: string, layers: readonly string[], schema: z.ZodType = z.unknown()): Promise<Instance> {
     const { url, token } = this.site;
     const client = await connect({ endpoints: [url], token, clientName: name, sessionTtlMs: SESSION_TTL_MS });
@@ -99,6 +106,13 @@ export class Stage implements AsyncDisposable {
 
   sync(files: Files, call: Call = {}): Promise<Answer> {
     return this.run('sync', files, call);
+  }
+
+  /** `config <command> <namespace>`, with a token that reads and writes the namespaces in `scope`. */
+  async command(line: string, scope: readonly string[]): Promise<Answer> {
+    const [command = '', namespace = '', ...flags] = line.split(' ');
+    const tokenFile = await this.tokenFile(['read', 'write'], scope);
+    return this.call(['--token-file', tokenFile, 'config', command, this.prefix + namespace, ...flags]);
   }
 
   /** One request of a sync that goes file by file, with a token for that namespace alone. */
@@ -132,11 +146,12 @@ export class Stage implements AsyncDisposable {
     const namespaces = isNarrow === true ? Object.keys(files).map((name) => name.replace(/\..*/, '')) : ['*'];
     const tokenFile = await this.tokenFile(command === 'plan' ? ['plan'] : ['read', 'write'], namespaces);
     const named = source === undefined ? [] : ['--source', prefix + source];
-    const ended = await callCli(
-      [site.url],
-      ['--token-file', tokenFile, 'config', command, folder, ...named, ...flags],
-      program,
-    );
+    return this.call(['--token-file', tokenFile, 'config', command, folder, ...named, ...flags], program);
+  }
+
+  private async call(words: readonly string[], program?: Call['program']): Promise<Answer> {
+    const { prefix, site } = this;
+    const ended = await callCli([site.url], words, program);
     const stdout = ended.stdout.replaceAll(prefix, '');
     return { code: ended.code, stdout, text: stdout + ended.stderr.replaceAll(prefix, '') };
   }

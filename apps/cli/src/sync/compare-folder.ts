@@ -1,4 +1,4 @@
-import { MAX_SYNC_FOLDER_BYTES, type HiddenSetting } from '@latchkey/contracts';
+import { MAX_SYNC_FOLDER_BYTES, type HiddenSetting, type LayerOverrides } from '@latchkey/contracts';
 import { LatchkeyError, planFiles, type PlannedFolder } from '@latchkey/sdk-core';
 import type { SettingsFile } from './settings-folder.js';
 import { compareOneByOne } from './stepwise/older-nodes.js';
@@ -17,6 +17,8 @@ export type Comparison = {
   readonly errors: readonly unknown[];
   /** Null from a node of 0.5, which does not look across layers. */
   readonly hidden: readonly HiddenSetting[] | null;
+  /** Undefined from a node before 0.7. */
+  readonly overrides?: LayerOverrides | undefined;
   readonly hasRecords: boolean;
   /** How to store all changes at once; null if that is not possible. */
   readonly whole: (Pick<PlannedFolder, 'basis' | 'answers'> & { readonly files: readonly SettingsFile[] }) | null;
@@ -54,8 +56,8 @@ async function compareGroup(job: SyncJob, group: readonly SettingsFile[], check:
     if (result instanceof LatchkeyError) errors.push(errorOfFile(result, file));
     else if (result !== undefined) files.push(comparedFile(result, file));
   }
-  const { hidden, hasRecords, isAtomic, basis, answers } = planned;
-  return { files, errors, hidden, hasRecords, whole: isAtomic ? { files: group, basis, answers } : null };
+  const { hidden, overrides, hasRecords, isAtomic, basis, answers } = planned;
+  return { files, errors, hidden, overrides, hasRecords, whole: isAtomic ? { files: group, basis, answers } : null };
 }
 
 /** A folder that is too large for one request is still one change if the files that change are not. */
@@ -70,15 +72,36 @@ async function compareGroups(
   const hidden = parts.flatMap((each) => each.hidden ?? []);
   const [changed, ...more] = groupsOf(files.flatMap(({ file, changes }) => (changes.length > 0 ? file : [])));
   if (changed === undefined || more.length + errors.length > 0)
-    return { files, errors, hidden, hasRecords: parts.every((each) => each.hasRecords), whole: null };
+    return {
+      files,
+      errors,
+      hidden,
+      overrides: joinedOverrides(parts),
+      hasRecords: parts.every((each) => each.hasRecords),
+      whole: null,
+    };
   const joint = await compareGroup(job, changed, check);
   const isUnchanged = ({ namespace, by }: HiddenSetting): boolean =>
     by.length === 0 && !changed.some((each) => each.namespace === namespace);
   return {
     ...joint,
+    overrides: joinedOverrides([...parts, joint]),
     files: files.map((each) => joint.files.find(({ file }) => file === each.file) ?? each),
     hidden: [...hidden.filter(isUnchanged), ...(joint.hidden ?? [])],
   };
+}
+
+/** The last comparison of a namespace decides, because it has seen the most changes. */
+function joinedOverrides(parts: readonly Comparison[]): LayerOverrides | undefined {
+  let joined: LayerOverrides = { byHand: [], shadowed: [] };
+  for (const { overrides, files } of parts) {
+    if (overrides === undefined) return undefined;
+    const isOfOthers = ({ path }: { readonly path: string }): boolean =>
+      !files.some(({ file }) => path.startsWith(`${file.namespace}/`));
+    const byHand = new Map([...joined.byHand.filter(isOfOthers), ...overrides.byHand].map((each) => [each.path, each]));
+    joined = { byHand: [...byHand.values()], shadowed: [...joined.shadowed.filter(isOfOthers), ...overrides.shadowed] };
+  }
+  return joined;
 }
 
 function groupsOf(files: readonly SettingsFile[]): readonly (readonly SettingsFile[])[] {

@@ -1,6 +1,6 @@
 // What a sync would do, and whether it may. `config plan` prints this, and `config sync` carries it out.
 import { keysAbove, type LayerSetting } from '@latchkey/config/rules';
-import type { HiddenSetting } from '@latchkey/contracts';
+import type { HiddenSetting, LayerOverrides } from '@latchkey/contracts';
 import { LatchkeyError, type InstanceVerdict, type ReaderStatus } from '@latchkey/sdk';
 import { effectsOf, type Effects } from '../effects/effects.js';
 import { isWithin, readFleet, reads, settingsOf, type Changes, type Fleet } from '../effects/fleet.js';
@@ -35,6 +35,11 @@ export type FolderPlan = Effects &
     readonly unused: readonly string[];
     /** As `namespace/key`: keys that are in no file, and override a file's value. */
     readonly overriding: readonly string[];
+    /** More such keys, where only one of the two namespaces is this folder's. */
+    readonly layerEdits: LayerOverrides['byHand'];
+    readonly shadowed: LayerOverrides['shadowed'];
+    /** The services that read each namespace whose file has left the folder. */
+    readonly stillRead: ReadonlyMap<string, readonly string[]>;
     readonly hidden: readonly HiddenSetting[];
     /** As `namespace/key`: what `--overwrite` names in vain. */
     readonly notOverwritten: readonly string[];
@@ -93,7 +98,8 @@ export async function planFolder(
     instances,
     unchecked: [...changes.keys()].filter((each) => changes.get(each)?.length !== 0 && !isRead(fleet, each)),
     unused: [...new Set(unused.map(({ namespace, path }) => `${namespace}/${path}`))],
-    overriding: await overridingKeys(job, fleet, files),
+    ...overridesOf(comparison, await overridingKeys(job, fleet, files), checksStored),
+    stillRead: await readersOfVanished(job, files),
     hidden,
     notOverwritten: files.flatMap((file) => notOverwritten(job, file)),
     clashes: variableClashes(fleet, changes),
@@ -103,6 +109,32 @@ export async function planFolder(
     emptied: emptied.map(({ file }) => file.fileName),
     isAccepted: !isInConflict && !instances.some(hasFailed) && misspellings.length + emptied.length === 0,
   };
+}
+
+function overridesOf(
+  { overrides }: Comparison,
+  overriding: readonly string[],
+  checksStored: boolean,
+): Pick<FolderPlan, 'overriding' | 'layerEdits' | 'shadowed'> {
+  const { byHand = [], shadowed = [] } = overrides ?? {};
+  const known = new Set(overriding);
+  return {
+    overriding,
+    layerEdits: byHand.filter(({ path }) => !known.has(path)),
+    shadowed: shadowed.filter(({ isChanged }) => checksStored || isChanged),
+  };
+}
+
+async function readersOfVanished(
+  { latchkey }: SyncJob,
+  files: readonly ComparedFile[],
+): Promise<FolderPlan['stillRead']> {
+  const services = new Map<string, readonly string[]>();
+  for (const { namespace } of files.flatMap(({ vanished }) => vanished)) {
+    const { instances } = await latchkey.config(namespace).status();
+    if (instances.length > 0) services.set(namespace, [...new Set(instances.map(({ name }) => name))]);
+  }
+  return services;
 }
 
 /** Steps are checked only if there will be some, and the end state has passed. */

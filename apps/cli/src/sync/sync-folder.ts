@@ -1,4 +1,5 @@
 // The two commands on a folder, apart from their flags.
+import { LatchkeyError } from '@latchkey/sdk';
 import { CliError } from '../cli-error.js';
 import type { PlanFormat } from '../commands/config/show-plan.js';
 import type { Following } from '../commands/rollouts/follow-rollout.js';
@@ -17,10 +18,17 @@ import { abortWarnings, compareInTurn, revertedIn, type Reverted, type Waiting }
 
 const NEW_HISTORY = 'the cluster was recreated or restored, so what this sync wrote may be lost; run it again';
 
-export async function showFolderPlan(job: SyncJob, folder: string, format: PlanFormat, output: Output): Promise<void> {
+export async function showFolderPlan(
+  job: SyncJob,
+  folder: string,
+  format: PlanFormat & { readonly allLayers?: boolean },
+  output: Output,
+): Promise<void> {
   const comparison = await compareFolder(job, true);
   const { files: compared, errors } = comparison;
   if (errors.length > 0) throw errors[0];
+  if (format.allLayers === true && comparison.overrides === undefined)
+    throw new LatchkeyError('UPGRADE_REQUIRED', '--all-layers needs Latchkey 0.7 on every node');
   // A pull request's plan is about its own change.
   const checksStored = format.exitCode === true || compared.every(({ changes }) => changes.length === 0);
   const plan = {
@@ -33,6 +41,7 @@ export async function showFolderPlan(job: SyncJob, folder: string, format: PlanF
     if (!format.json) output.note('latchkey: a sync would be refused');
     output.exitWith(EXIT_CODE.aborted);
   } else if (format.exitCode === true && hasDrift(plan)) output.exitWith(EXIT_CODE.drift);
+  else if (format.allLayers === true && plan.layerEdits.length > 0) output.exitWith(EXIT_CODE.drift);
   else if (format.exitCode === true && plan.rejecting.length > 0) output.exitWith(EXIT_CODE.notAccepted);
 }
 

@@ -20,8 +20,10 @@ import { hasFailed } from './verdicts.js';
 
 const MAX_NAMED_KEYS = 20;
 const MAX_PARTS = 10;
+/** A comment only counts its unchanged files if there are more. */
+const MAX_UNCHANGED_FILES = 20;
 /** The notes of a node that a plan shows as warnings. */
-const WARNING_NOTES = ['OTHER_AUTHOR', 'OTHER_SOURCE', 'BASE_ERASED', 'FORM_LOST'];
+const WARNING_NOTES = ['OTHER_AUTHOR', 'OTHER_SOURCE', 'BASE_ERASED', 'FORM_LOST', 'OLD_NAMESPACE'];
 
 export const folderText = (plan: FolderPlan): string =>
   [fileLines(plan), ...otherSections(plan)]
@@ -40,22 +42,34 @@ export function folderMarkdown(plan: FolderPlan, folder: string): string {
   const remarks = [
     kept.length > 0 && `and keeps ${counted(kept.length, 'hand edit')}`,
     hidden.size > 0 && `but a later layer hides ${counted(hidden.size, 'hand edit')}`,
+    plan.layerEdits.length > 0 &&
+      `but ${counted(plan.layerEdits.length, 'hand edit')} in a later layer will stay in effect`,
     plan.rejecting.length > 0 && 'but instances reject what is stored now',
   ];
   const outcome = plan.isAccepted ? [passed, ...remarks.filter(Boolean)].join(', ') : 'not accepted';
   const sections = otherSections(plan).filter((lines) => lines.length > 0);
   return [
     heading(folder, outcome),
-    block('diff', fileLines(plan)),
+    block('diff', commentLines(plan)),
     ...sections.map((lines) => block('text', lines)),
   ].join('\n\n');
 }
 
+function commentLines(plan: FolderPlan): readonly Line[] {
+  const files = plan.files.filter((each) => each.adoptionCount > 0 || fileLines({ ...plan, files: [each] }).length > 1);
+  const count = plan.files.length - files.length;
+  if (count <= MAX_UNCHANGED_FILES) return fileLines(plan);
+  return [
+    ...fileLines({ ...plan, files }),
+    { text: `${counted(count, files.length > 0 ? 'other file' : 'file')}: no changes`, isVital: true },
+  ];
+}
+
 const otherSections = (plan: FolderPlan): readonly (readonly Line[])[] => [
   serviceLines(plan, []),
-  warningLines(plan).map((text) => ({ text: printable(text), isVital: true })),
+  warningLines(plan).map((text) => ({ text: printable(text), isVital: true, isAdvice: true })),
   noteLines(plan).map((text) => ({ text: printable(text) })),
-  refusalLines(plan).map((text) => ({ text: printable(text), isVital: true })),
+  refusalLines(plan).map((text) => ({ text: printable(text), isVital: true, isAdvice: true })),
 ];
 
 const fileLines = ({ files, overriding }: FolderPlan): readonly Line[] =>
@@ -71,10 +85,13 @@ const fileLines = ({ files, overriding }: FolderPlan): readonly Line[] =>
     const title = `${printable(file.fileName)}: ${counts.join(', ') || 'no changes'}`;
     const editLines = shown.flatMap(linesOfEdit).map((text) => ({ text: printable(text), isVital: true }));
     const adopted = adoptionCount === 0 ? '' : `; it adopts ${counted(adoptionCount, 'stored value')}`;
-    return [{ text: title + adopted, isVital: true }, ...changeLines(changes, 'parts'), ...editLines];
+    return [{ text: title + adopted, isVital: true, isHeading: true }, ...changeLines(changes, 'parts'), ...editLines];
   });
 
-function whoText({ author, updatedAtMs, comment }: SettingEdit | HiddenSetting, isDeleted: boolean): string {
+function whoText(
+  { author, updatedAtMs, comment }: Pick<SettingEdit, 'author' | 'updatedAtMs' | 'comment'>,
+  isDeleted: boolean,
+): string {
   const by = `by ${author || 'hand'}${updatedAtMs === null ? '' : ` at ${timeText(updatedAtMs)}`}`;
   return `${isDeleted ? 'deleted' : 'set'} ${by}${comment && `: ${JSON.stringify(comment)}`}`;
 }
@@ -138,12 +155,18 @@ const warningLines = ({
     ),
     ...aborts,
     ...deliveryWarnings(plan),
+    ...plan.layerEdits
+      .slice(0, MAX_NAMED_KEYS)
+      .map(
+        (edit) =>
+          `${edit.path} is in no file, and overrides ${edit.overrides} for ${servicesText(edit.services)}; it was ${whoText(edit, false)}`,
+      ),
+    ...(plan.layerEdits.length > MAX_NAMED_KEYS
+      ? [`${plan.layerEdits.length} keys override a file in this way; --json lists them`]
+      : []),
     ...files
       .flatMap(({ vanished }) => vanished.filter(({ hasSettings }) => hasSettings))
-      .map(
-        ({ fileName }) =>
-          `synced before, but not in this folder: ${fileName}. Its settings stay in effect; to delete them, sync an empty file of that name with --allow-empty`,
-      ),
+      .map((each) => vanishedText(each, plan)),
     ...notOverwritten.map((key) => `--overwrite ${key} changes nothing: no hand edit has that key`),
     ...plan.clashes.map(
       ({ name, paths }) =>
@@ -154,6 +177,19 @@ const warningLines = ({
         `between two writes, ${listed(services)} sees a mix of the old and the new ${path}; to avoid that, move it in one commit and change it in another`,
     ),
   ].map((text) => `warning: ${text}`);
+
+function vanishedText(
+  { fileName, namespace }: ComparedFile['vanished'][number],
+  { stillRead, source }: Pick<FolderPlan, 'stillRead' | 'source'>,
+): string {
+  const services = stillRead.get(namespace);
+  const readers = services ? `, and ${servicesText(services)} still reads the namespace ${namespace}` : '';
+  return (
+    `synced before, but not in this folder: ${fileName}. Its settings stay in effect${readers}. ` +
+    `A source stands for one folder: if another folder has that file, give each its own --source, and sync each once with ${takeOverFlag(source ?? '')}. ` +
+    'Only if the file is gone and no service needs it, sync an empty file of that name with --allow-empty'
+  );
+}
 
 function deliveryWarnings({
   inexact,
@@ -195,10 +231,18 @@ function hiddenText(hidden: HiddenSetting): string {
   return `${listed(by)} would ${harm} ${services}; ${origin}. If that is meant, sync with ${flag}`;
 }
 
-function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan): readonly string[] {
+function noteLines({
+  files,
+  ignored,
+  unchecked,
+  unused,
+  overriding,
+  layerEdits,
+  shadowed,
+}: FolderPlan): readonly string[] {
   const about = (names: readonly string[], text: (named: string) => string): readonly string[] =>
     names.length === 0 ? [] : [text(listed(names))];
-  const hidden = new Set(overriding);
+  const hidden = new Set([...overriding, ...layerEdits.map(({ path }) => path)]);
   const kept = keysIn(files, ({ state, secret }) => state === 'kept' && !secret);
   const extra = keysIn(files, ({ state }) => state === 'extra').filter((key) => !hidden.has(key));
   const vanished = files.flatMap((each) => each.vanished);
@@ -225,6 +269,15 @@ function noteLines({ files, ignored, unchecked, unused, overriding }: FolderPlan
       unused,
       (named) => `no running instance uses ${named}; check the spelling, or deploy the code that reads it`,
     ),
+    ...about(
+      shadowed.map(({ path, by }) => `${path} (by ${listed(by, 3)})`),
+      (named) => `no effect on any running instance, because it is overridden: ${named}`,
+    ),
+    ...(layerEdits.length === 0
+      ? []
+      : [
+          'to end an override of another layer, delete its key or put it in a file; "plan --exit-code" fails for it only with --all-layers',
+        ]),
     ...about(extra, (named) => `stored, but in no file: ${named}`),
     ...about(kept, () => `to end a hand edit, put its value in the file, or sync with ${overwriteFlag(kept)}`),
     ...about(overriding, () => `to end an override, delete its key, or sync with ${overwriteFlag(overriding)}`),
@@ -300,6 +353,8 @@ export function folderJson(plan: FolderPlan): object {
     effects,
     hiddenLayers,
     ...names,
+    layerEdits: plan.layerEdits,
+    shadowed: plan.shadowed,
     source: plan.source,
     atomic: plan.isAtomic,
     inexact: plan.inexact.map(({ lease }) => lease),

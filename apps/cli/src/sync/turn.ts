@@ -1,15 +1,11 @@
-// Syncs of the same namespaces take turns. A lock would need a grant of its own, so each sync labels its session instead, and
-// waits for the earlier ones of its identity. For any other, the node refuses a write that was planned before that one's.
-import { randomUUID } from 'node:crypto';
-import { MAX_LABEL_VALUE_BYTES } from '@latchkey/contracts';
+// A sync waits for earlier syncs and for running roll-outs, and aborts the roll-outs that its files revert.
 import { instanceText } from '../output/instance-text.js';
 import { printable } from '../output/printable.js';
 import { compareFolder, type Comparison } from './compare-folder.js';
 import { mustWait, type ComparedFile, type SyncJob } from './sync-job.js';
+import type { SyncLock } from './sync-lock.js';
 
-export const TURN_LABEL = 'latchkey/sync';
 const POLL_MS = 250;
-const TIME_DIGITS = 15;
 /** No namespace has this name. */
 const ANY_NAMESPACE = '';
 
@@ -28,18 +24,10 @@ export const abortWarnings = (reverted: readonly Reverted[]): readonly string[] 
   );
 
 export type Waiting = {
-  /** The value of this session's `TURN_LABEL`. */
-  readonly turn: string;
+  readonly lock: SyncLock;
   readonly sleep: (durationMs: number) => Promise<unknown>;
   readonly note: (text: string) => void;
 };
-
-/** Sorts by the time. A list of namespaces that does not fit is left out, which stands for all. */
-export function turnOf(namespaces: readonly string[], nowMs: number): string {
-  const start = `${String(Math.floor(nowMs)).padStart(TIME_DIGITS, '0')}-${randomUUID().slice(0, 8)}`;
-  const turn = [start, ...namespaces].join('/');
-  return Buffer.byteLength(turn) > MAX_LABEL_VALUE_BYTES ? start : turn;
-}
 
 /**
  * Compares the files once no earlier sync runs, and no roll-out in a namespace that they change. Aborts each roll-out that they revert,
@@ -47,7 +35,7 @@ export function turnOf(namespaces: readonly string[], nowMs: number): string {
  */
 export async function compareInTurn(job: SyncJob, waiting: Waiting, aborted: Reverted[]): Promise<Comparison> {
   for (let told = '', isFree = false; ;) {
-    const before = await obstacles(job, waiting.turn);
+    const before = await obstacles(job, waiting.lock);
     // A revert must not wait for the answer of a canary that hangs.
     const isClear = before.syncs.length === 0 && before.rollouts.every(([, isOver]) => isOver);
     const comparison = await compareFolder(job, isClear || isFree);
@@ -67,7 +55,7 @@ export async function compareInTurn(job: SyncJob, waiting: Waiting, aborted: Rev
     told = awaited;
     // A comparison reads every file, so it is repeated only when something has started or ended.
     do await waiting.sleep(POLL_MS);
-    while (JSON.stringify(await obstacles(job, waiting.turn)) === JSON.stringify(before));
+    while (JSON.stringify(await obstacles(job, waiting.lock)) === JSON.stringify(before));
   }
 }
 
@@ -88,21 +76,16 @@ export function revertedIn(compared: readonly ComparedFile[], foreign: readonly 
 /** `foreign` has the namespaces that running syncs of other folders may write. */
 async function obstacles(
   { latchkey, files }: SyncJob,
-  turn: string,
+  lock: SyncLock,
 ): Promise<{ syncs: string[]; foreign: string[]; rollouts: [id: number, isOver: boolean][] }> {
-  const namespaces = files.map(({ namespace }) => namespace);
-  const [instances, rollouts] = await Promise.all([latchkey.instances(), latchkey.rollouts()]);
-  const others = instances.flatMap((instance) => {
-    const label = instance.labels[TURN_LABEL];
-    if (label === undefined || label === turn) return [];
-    const names = label.includes('/') ? label.split('/').slice(1) : [ANY_NAMESPACE];
-    return { instance, names, isEarlier: label < turn, isOfFolder: names.some((each) => namespaces.includes(each)) };
-  });
+  const [others, rollouts] = await Promise.all([lock.poll(latchkey), latchkey.rollouts()]);
   return {
     syncs: others
-      .filter(({ names, isEarlier, isOfFolder }) => isEarlier && (isOfFolder || names.includes(ANY_NAMESPACE)))
+      .filter(({ isAhead }) => isAhead)
       .map(({ instance }) => `an earlier sync, by ${instanceText(instance)}`),
-    foreign: others.flatMap(({ names, isOfFolder }) => (isOfFolder ? [] : names)),
+    foreign: others.flatMap(({ namespaces }) =>
+      files.some(({ namespace }) => namespaces?.includes(namespace)) ? [] : (namespaces ?? ANY_NAMESPACE),
+    ),
     rollouts: rollouts.map(({ id, phase }) => [id, phase === 'promoted' || phase === 'aborted']),
   };
 }

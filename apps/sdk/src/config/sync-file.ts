@@ -1,12 +1,12 @@
-// The requests behind `latchkey config sync`. They are not public.
-import type { HandEdit, RequestOf, ResultOf } from '@latchkey/contracts';
+// The requests behind `latchkey config sync` and `config undo --all`. They are not public.
+import type { HandEdit, ListedInstance, RequestOf, ResultOf } from '@latchkey/contracts';
 import type { CallOptions } from '../requests/request-port.js';
 import { CORES } from '../client-internals.js';
 import type { ReviewedDiff } from './config-changes.js';
 import { settingValue } from './config-entry.js';
 import { callOptions, reviewedDiff } from './config-writer.js';
 import type { StartedRollout } from './rollouts/rollout.js';
-import { errorFromBody, type LatchkeyError } from '../errors/latchkey-error.js';
+import { errorFromBody, hasCode, type LatchkeyError } from '../errors/latchkey-error.js';
 import type { ConfigParts } from './config-parts.js';
 
 /** A request of many files has small ones. */
@@ -51,6 +51,33 @@ export function commitFiles(
 ): Promise<ResultOf<'configFolderSync'>> {
   const parts = partsOf(client);
   return parts.requests.call({ ...request, op: 'configFolderSync' }, folderOptions(parts, request));
+}
+
+/** Changes labels of one of the client's sessions, unless that has ended. */
+export async function relabel(
+  client: object,
+  listed: ListedInstance,
+  changed: ListedInstance['labels'],
+): Promise<void> {
+  const { lease, name, host, pid, version, labels } = listed;
+  const instance = { name, host, pid, version, labels: { ...labels, ...changed } };
+  try {
+    await partsOf(client).requests.call({ op: 'instanceRegister', lease, instance });
+  } catch (error) {
+    if (!hasCode(error, 'LEASE_NOT_FOUND', 'SESSION_LOST')) throw error;
+  }
+}
+
+/** Undoes a change in all of its namespaces. The keys of the result start with their namespace. */
+export async function undoAll(
+  client: object,
+  options: RequestOf<'configUndo'>,
+): Promise<ReviewedDiff & Pick<ResultOf<'configUndo'>, 'undone'>> {
+  const parts = partsOf(client);
+  const request = { ...options, op: 'configUndo', all: true } as const;
+  const revision = options.revision ?? (await parts.requests.call({ ...request, dryRun: true })).undone.revision;
+  const result = await parts.requests.call({ ...request, revision });
+  return { ...reviewedDiff({ ...parts, namespace: options.namespace }, {}, result), undone: result.undone };
 }
 
 /** Either request may ask the instances, and each file gets the time of a request. */

@@ -132,6 +132,17 @@ export type HiddenSetting = Pick<HandEdit<unknown>, 'key' | 'author' | 'comment'
   readonly services: readonly string[];
 };
 
+/** What later layers do to synced values once a folder is stored. Each path is `namespace/key`. */
+export type LayerOverrides = {
+  /** The keys that are in no file and override a synced one, where the folder has either namespace. */
+  readonly byHand: readonly (Pick<HiddenSetting, 'services' | 'author' | 'comment' | 'updatedAtMs'> & {
+    readonly path: string;
+    readonly overrides: string;
+  })[];
+  /** The files' keys and fields that no running instance gets, and the layers that replace them. */
+  readonly shadowed: readonly { readonly path: string; readonly by: readonly string[]; readonly isChanged: boolean }[];
+};
+
 /** `inexact` has the leases of the instances whose SDK could be asked only about a part of the change. */
 export type JointAnswers = { readonly instances: readonly InstanceVerdict[]; readonly inexact: readonly string[] };
 
@@ -144,6 +155,8 @@ type FolderPlanResult = {
   /** `isRecorded`: the file changes no claim apart from those of its changes. */
   readonly files: readonly ((SyncResult & { readonly isRecorded: boolean }) | { readonly error: ErrorBody })[];
   readonly hidden: readonly HiddenSetting[];
+  /** Absent before 0.7. */
+  readonly overrides?: LayerOverrides;
   readonly basis: PlanBasis;
   /** The cluster version is 8 or later. */
   readonly hasRecords: boolean;

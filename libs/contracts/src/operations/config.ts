@@ -141,6 +141,8 @@ type UndoRequest = InNamespace &
   ReviewOptions &
   ChangeContext & {
     readonly key?: string;
+    /** Undoes it in every namespace, and gives each key as `namespace/key`. Needs cluster version 9. */
+    readonly all?: boolean;
     /** Of the change. A dry run may omit it, to find the last one. */
     readonly revision?: number;
     readonly rollout?: RolloutPlan;
@@ -252,6 +254,11 @@ export const CONFIG_OPERATIONS = {
   configUndo: sessionWrite<UndoRequest, ConfigDiffResult & { readonly undone: RecordedChange }>({
     namespace: checkNamespace,
     key: optional(checkSettingKey),
+    all: optional((value, field, { rollout, check, strict }) => {
+      checkBoolean(value, field);
+      if (value === true && (rollout !== undefined || check === true || strict === true))
+        refuse(field, 'allows no check, roll-out or strict write');
+    }),
     // Otherwise a repeated request would find its own first attempt.
     revision: (value, field, { dryRun }) => {
       if (value !== undefined || dryRun !== true) checkPositive(value, field);

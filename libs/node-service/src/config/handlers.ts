@@ -31,7 +31,9 @@ import { differences, snapshotAt } from './snapshots.js';
 import { hasRecords } from './sync/bases.js';
 import { syncFile } from './sync/stepwise/sync-file.js';
 import { planFolder, syncFolder } from './sync/sync-folder.js';
-import { undoChange } from './undo-change.js';
+import { withRestOfCommits } from './undo/rest-of-commit.js';
+import { undoAll } from './undo/undo-all.js';
+import { undoChange } from './undo/undo-change.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
 
 /** How many large requests may run at once. Each may hold a whole namespace in memory. */
@@ -68,6 +70,16 @@ const readsFiles = ({ files }: Pick<RequestOf<'configFolderPlan'>, 'files'>): re
 
 const historyCut = (outcome: Outcome): ResultOf<'configPurge'> | null =>
   outcome.type === 'configChanged' ? { revision: outcome.revision, purged: outcome.count } : null;
+
+const rollBack: RunHandler<'configRollback'>['run'] = async (parts, request, call) => {
+  const { key } = request;
+  if (key === undefined) return limited<'configRollback'>(rollBackAll)(parts, request, call);
+  const run = (config: ConfigParts) => rollBackKey(config, { ...request, key }, call);
+  if (request.check === true) return limited<'configRollback'>(run)(parts, request, call);
+  await parts.readBarrier();
+  throwIfDenied(call.guard.denial());
+  return run(parts.config);
+};
 
 export const CONFIG_HANDLERS = {
   configSet: {
@@ -108,18 +120,16 @@ export const CONFIG_HANDLERS = {
   configRollback: {
     needs: plannedChange,
     run: async (parts, request, call) => {
-      const { key } = request;
-      if (key === undefined) return limited<'configRollback'>(rollBackAll)(parts, request, call);
-      const run = (config: ConfigParts) => rollBackKey(config, { ...request, key }, call);
-      if (request.check === true) return limited<'configRollback'>(run)(parts, request, call);
-      await parts.readBarrier();
-      throwIfDenied(call.guard.denial());
-      return run(parts.config);
+      const result = await rollBack(parts, request, call);
+      return schedulerOf(parts.clock).share(withRestOfCommits(parts.reader, request, result, call.guard.may));
     },
   },
   configUndo: {
     needs: plannedChange,
-    run: limited<'configUndo'>(undoChange),
+    run: async (parts, request, call) => {
+      if (request.all === true) await parts.requireUpgrade('an undo of several namespaces', BEHAVIOURS.jumps);
+      return limited<'configUndo'>(request.all === true ? undoAll : undoChange)(parts, request, call);
+    },
   },
   configImport: {
     needs: plannedChange,

@@ -39,7 +39,7 @@ export function answerBytes(result: ClientResult): number {
   if ('files' in result)
     return (
       sum(result.files, (file) => ('error' in file ? 0 : answerBytes(file))) +
-      ownerBytes([result.hidden, result.answers])
+      ownerBytes([result.hidden, result.overrides, result.answers])
     );
   if ('objections' in result) return ownerBytes(result.objections);
   if ('instances' in result) return sum(result.instances, listedBytes);

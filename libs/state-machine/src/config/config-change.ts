@@ -10,6 +10,7 @@ import type { Outcome, Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import {
   CONFIG_PREFIX,
+  namespacePrefixOf,
   type RevisionNote,
   type ConfigChangeCommand,
   type ConfigCommand,
@@ -26,10 +27,15 @@ export const configChanged = ({ keySpace }: ReplicatedState, count: number): Out
 });
 
 export function needsOfChange({ prefix, writes, lock, requestHash }: SettingsChange): readonly Need[] {
-  const range = prefixRange(prefix);
-  const needs = [writeNeed(range)];
+  // Only an undo of several namespaces has this prefix and a hash, and nodes propose none before cluster version 9.
+  const prefixes =
+    prefix === CONFIG_PREFIX && requestHash !== ''
+      ? new Set(writes.map(({ name }) => namespacePrefixOf(prefix + name)))
+      : [prefix];
+  const ranges = Array.from(prefixes, (each) => prefixRange(each));
+  const needs = ranges.map(writeNeed);
   if (requestHash !== '' || writes.some(({ expectedModRevision }) => expectedModRevision !== null))
-    needs.push(readNeed(range));
+    needs.push(...ranges.map(readNeed));
   if (lock !== null) needs.push(queueNeed('read', 'locks', lock.name));
   return needs;
 }

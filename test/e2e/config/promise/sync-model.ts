@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { CliError } from '../../../../apps/cli/src/cli-error.js';
 import { showFolderPlan, syncFolder } from '../../../../apps/cli/src/sync/sync-folder.js';
 import type { SyncJob } from '../../../../apps/cli/src/sync/sync-job.js';
-import { TURN_LABEL, turnOf } from '../../../../apps/cli/src/sync/turn.js';
+import { SyncLock } from '../../../../apps/cli/src/sync/sync-lock.js';
 import { Random } from '../../../simulator/world/random.js';
 import { recordOutput } from '../../../support/cli.js';
 import { Cluster, type Credential } from './cluster.js';
@@ -118,14 +118,14 @@ export class SyncModel {
   }
 
   private async startJob(files: Settings, options = {}): Promise<Job> {
-    const turn = turnOf(NAMESPACES, this.cluster.nowMs);
-    const client = await this.cluster.connect('cli', this.deploy, 0, { [TURN_LABEL]: turn });
+    const lock = new SyncLock(NAMESPACES);
+    const client = await this.cluster.connect('cli', this.deploy, 0, lock.labels);
     const stop = new AbortController();
     const exitCode = (): number | null => (stop.signal.aborted ? 130 : null);
     const interrupt = { signal: stop.signal, exitCode, stopListening: () => undefined };
     const sleep = (durationMs: number): Promise<void> => this.cluster.sleep(durationMs);
     const ended = recordOutput((output) =>
-      syncFolder(this.jobOf(client, files, options), { json: true, output, interrupt }, { turn, sleep }),
+      syncFolder(this.jobOf(client, files, options), { json: true, output, interrupt }, { lock, sleep }),
     )
       .then(({ code, stdout }) => ({ code, text: stdout }))
       .catch((error: unknown) =>

@@ -26,7 +26,7 @@ type Acceptance = { readonly timeoutMs: number | undefined; readonly allowStarti
 
 /** `--wait`: prints a write, and then whether the instances use it. @throws CliError (notAccepted) */
 export async function awaitAcceptance(
-  config: ConfigClient,
+  configs: readonly ConfigClient[],
   written: Written,
   timeoutMs: number | undefined,
   following: Following,
@@ -34,8 +34,14 @@ export async function awaitAcceptance(
   const { json, output } = following;
   const { result, text, warnings = [] } = written;
   if (!json) output.line(text(`revision ${result.revision}`));
-  const instances = await acceptedBy(config, written, { timeoutMs, allowStarting: false }, following);
-  if (instances === null) return;
+  let instances: ConfigStatus['instances'] = [];
+  for (const config of configs) {
+    const readers = await acceptedBy(config, written, { timeoutMs, allowStarting: false }, following);
+    if (readers === null) return;
+    // A live object may read several of the namespaces.
+    const known = new Set(instances.map(readerId));
+    instances = [...instances, ...readers.filter((each) => !known.has(readerId(each)))];
+  }
   if (json) return output.json({ ...result, instances });
   const count = sessionCount(instances);
   output.line(count === 0 ? 'no running instance reads this with live()' : acceptedText(count, warnings));
@@ -65,13 +71,16 @@ export async function awaitPromotion(
   if (line !== '') output.line(line);
 }
 
+const readerId = ({ lease, path, namespaces }: ConfigStatus['instances'][number]): string =>
+  JSON.stringify([lease, path, namespaces]);
+
 const sessionCount = (instances: ConfigStatus['instances']): number =>
   new Set(instances.map(({ lease }) => lease)).size;
 
 /** Null after Ctrl-C. @throws CliError (notAccepted) */
 export async function acceptedBy(
   config: ConfigClient,
-  { result: { revision }, isUnchanged = false }: Pick<Written, 'result' | 'isUnchanged'>,
+  { result: { revision }, isUnchanged = false, namespaces }: Pick<Written, 'result' | 'isUnchanged' | 'namespaces'>,
   { timeoutMs: givenMs, allowStarting, advice }: Acceptance,
   { json, output, interrupt }: Following,
 ): Promise<ConfigStatus['instances'] | null> {
@@ -106,7 +115,9 @@ export async function acceptedBy(
       const message = `revision ${revision} is stored, but the instances could not be asked: ${messageOf(error)}`;
       throw new CliError(EXIT_CODE.notAccepted, message, 'NOT_ACCEPTED', { revision });
     }
-    const undo = isUnchanged ? '' : `; to revert it: latchkey config undo ${namespace} --revision ${revision}`;
+    const undo = isUnchanged
+      ? ''
+      : `; to revert it: latchkey config undo ${namespace} --revision ${revision}${namespaces ? ' --all' : ''}`;
     const details = { ...error.details, instances: error.instances };
     throw new CliError(EXIT_CODE.notAccepted, problemText(error) + (advice ?? undo), error.code, details);
   }

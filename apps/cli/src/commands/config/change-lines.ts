@@ -3,8 +3,13 @@ import { differingParts, partText, shortJson } from '../../effects/value-parts.j
 import { printable } from '../../output/printable.js';
 import { lineOf } from './diff-text.js';
 
-/** A comment that has to be shortened keeps its vital lines, such as deletions. */
-export type Line = { readonly text: string; readonly isVital?: boolean };
+/** A comment that has to be shortened keeps its vital lines, such as deletions. A heading names a file or a service. */
+export type Line = {
+  readonly text: string;
+  readonly isVital?: boolean;
+  readonly isHeading?: boolean;
+  readonly isAdvice?: boolean;
+};
 
 /** A reader no longer finds the difference in a longer line. */
 const MAX_READABLE_CHARACTERS = 100;

@@ -4,6 +4,7 @@ import {
   type ConfigChangeOptions,
   type ConfigClient,
   type ConfigWrite,
+  type Latchkey,
   type ReviewOptions,
   type RolloutPlan,
 } from '@latchkey/sdk';
@@ -31,7 +32,11 @@ const FLAGS = new Map([
 
 type Target = { readonly namespace: string; readonly delivery: Delivery; readonly format?: Omit<PlanFormat, 'json'> };
 /** Makes the change, rehearses it or starts its roll-out, as `planned` says. */
-type Write = (config: ConfigClient, planned: ReviewOptions & { readonly rollout?: RolloutPlan }) => Promise<Written>;
+type Write = (
+  config: ConfigClient,
+  planned: ReviewOptions & { readonly rollout?: RolloutPlan },
+  latchkey: Latchkey,
+) => Promise<Written>;
 
 /** Runs a change of settings as its flags ask, and prints the outcome. */
 export async function deliver(
@@ -44,7 +49,9 @@ export async function deliver(
   await withClient(options, async (latchkey) => {
     const config = latchkey.config(namespace);
     const run = async (planned: Parameters<Write>[1]): Promise<Written> => {
-      const written = await write(config, planned).catch((error: unknown) => advise(error, namespace, planned.rollout));
+      const written = await write(config, planned, latchkey).catch((error: unknown) =>
+        advise(error, namespace, planned.rollout),
+      );
       if (!json && planned.check !== true)
         for (const line of remarkLines(written.warnings, written.result.notes)) output.note(line);
       return written;
@@ -63,7 +70,11 @@ export async function deliver(
     const interrupt = listenForInterrupt();
     const following = { json, output, interrupt };
     try {
-      if (delivery.type === 'wait') return await awaitAcceptance(config, await run({}), delivery.timeoutMs, following);
+      if (delivery.type === 'wait') {
+        const written = await run({});
+        const changed = written.namespaces?.map((each) => latchkey.config(each)) ?? [];
+        return await awaitAcceptance(changed.length > 0 ? changed : [config], written, delivery.timeoutMs, following);
+      }
       const written = await run({ rollout: delivery.plan });
       return await (delivery.isDetached
         ? detach(written, following)

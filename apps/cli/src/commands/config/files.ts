@@ -34,7 +34,7 @@ export function addFileCommands(config: Command, output: Output): void {
 
 const NAMESPACE_HELP = 'with a key prefix (payments/limits/), the file may have only keys under it';
 const FILE_HELP = 'a path, or - for standard input';
-const FOLDER_FLAGS = ['overwrite', 'allowEmpty', 'source', 'takeOver', 'rollout'];
+const FOLDER_FLAGS = ['overwrite', 'allowEmpty', 'source', 'takeOver', 'rollout', 'allLayers'];
 const FILE_FLAGS = ['format', 'documents', 'depth', 'secret', 'prune', 'strict'];
 
 const withFileFlags = (command: Command): Command =>
@@ -67,11 +67,9 @@ function addPlan(parent: Command, output: Output): void {
     .option('--exit-code', 'exit with 12 if the stored settings differ from the files')
     .option('--markdown', 'print a comment for a pull request')
     .addOption(instanceTimeoutOption());
-  withFolderFlags(plan.optionsGroup('For a folder:')).option(
-    '--rollout <stages>',
-    'also check each step of a sync with these stages',
-    parseStages,
-  );
+  withFolderFlags(plan.optionsGroup('For a folder:'))
+    .option('--rollout <stages>', 'also check each step of a sync with these stages', parseStages)
+    .option('--all-layers', 'with --exit-code, also count a hand edit that overrides a layer across folders');
   withFileFlags(plan.optionsGroup('For one file:'))
     .option('--strict', 'exit with 10 if there is a warning')
     .action(async (path: string, fileName: string | undefined, given: PlanFlags, command: Command) => {

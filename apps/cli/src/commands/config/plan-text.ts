@@ -11,6 +11,8 @@ const MAX_BLOCK_LINES = 100;
 const MAX_DIFF_CHARACTERS = 40_000;
 const MAX_TEXT_CHARACTERS = 8_000;
 const MAX_LINE_CHARACTERS = 300;
+/** A warning or refusal ends with what to do. */
+const MAX_ADVICE_CHARACTERS = 800;
 const LAST_LINES = 10;
 const MAX_EFFECT_LINES = 50;
 
@@ -91,7 +93,11 @@ export function serviceLines(
   return services.flatMap((group) => {
     const name = group[0]?.name;
     const isLast = services.findLast(([first]) => first?.name === name) === group;
-    const lines = groupLines(group, unusedByAll, services).map((text) => ({ text: printable(text), isVital: true }));
+    const lines = groupLines(group, unusedByAll, services).map((text, at) => ({
+      text: printable(text),
+      isVital: true,
+      isHeading: at === 0,
+    }));
     return isLast ? [...lines, ...effectLines(plan, name)] : lines;
   });
 }
@@ -145,11 +151,14 @@ export function heading(namespace: string, outcome: string): string {
 }
 
 export function block(language: string, lines: readonly Line[]): string {
-  const kept = shortened(lines, MAX_BLOCK_LINES);
+  // Each further heading brings room for itself and a line, so that headings cannot crowd out what they head.
+  const headingCount = lines.filter(({ isHeading }) => isHeading).length;
+  const kept = shortened(lines, MAX_BLOCK_LINES + 2 * Math.max(0, headingCount - 1));
   const maxLength = language === 'diff' ? MAX_DIFF_CHARACTERS : MAX_TEXT_CHARACTERS;
-  const whole = kept.map(({ text }) =>
-    text.length > MAX_LINE_CHARACTERS ? `${text.slice(0, MAX_LINE_CHARACTERS)}…` : text,
-  );
+  const whole = kept.map(({ text, isAdvice }) => {
+    const limit = isAdvice === true ? MAX_ADVICE_CHARACTERS : MAX_LINE_CHARACTERS;
+    return text.length > limit ? `${text.slice(0, limit)}…` : text;
+  });
   // A deletion gives up its old value before any line is left out.
   const short = whole.join('\n').length > maxLength ? whole.map((line) => line.replace(/^(- .*?) = .*/, '$1')) : whole;
   let room = maxLength;

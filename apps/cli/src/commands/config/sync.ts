@@ -9,7 +9,7 @@ import type { Output } from '../../output/output.js';
 import { readSettingsFolder, type SettingsFolder } from '../../sync/settings-folder.js';
 import { showFolderPlan, syncFolder } from '../../sync/sync-folder.js';
 import type { SyncJob } from '../../sync/sync-job.js';
-import { TURN_LABEL, turnOf } from '../../sync/turn.js';
+import { SyncLock } from '../../sync/sync-lock.js';
 import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
 import { withHistoryFlags } from './change-flags.js';
 import {
@@ -27,6 +27,7 @@ export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'in
   readonly source?: string;
   readonly takeOver?: true | string;
   readonly allowEmpty?: true;
+  readonly allLayers?: true;
   readonly author?: string;
   readonly comment?: string;
 };
@@ -35,7 +36,7 @@ export const withFolderFlags = (command: Command): Command =>
   command
     .option(
       '--source <id>',
-      'who owns the keys, such as the repository; syncs without it share one source',
+      'a name for this folder, which owns its keys; syncs without it share one source',
       parseSource,
     )
     .option('--take-over [source]', "take the files' keys from another source, by default the unnamed one", parseSource)
@@ -56,18 +57,15 @@ export function addSync(parent: Command, output: Output): void {
     const options = globalOptions(command);
     const folder = await readSettingsFolder(path, output);
     const jobOf = jobsOf(folder, flags);
-    const turn = turnOf(
-      folder.files.map(({ namespace }) => namespace),
-      Date.now(),
-    );
+    const lock = new SyncLock(folder.files.map(({ namespace }) => namespace));
     const work = async (latchkey: Latchkey): Promise<void> => {
       const interrupt = listenForInterrupt();
       const sleep = (durationMs: number): Promise<void> => delay(durationMs, undefined, { signal: interrupt.signal });
-      await syncFolder(jobOf(latchkey), { json: options.json, output, interrupt }, { turn, sleep }).finally(
+      await syncFolder(jobOf(latchkey), { json: options.json, output, interrupt }, { lock, sleep }).finally(
         interrupt.stopListening,
       );
     };
-    await withClient(options, work, { labels: { [TURN_LABEL]: turn } });
+    await withClient(options, work, { labels: lock.labels });
   });
 }
 
@@ -76,6 +74,7 @@ export async function planOfFolder(
   options: GlobalOptions,
   output: Output,
 ): Promise<void> {
+  if (flags.allLayers && format.exitCode !== true) throw usageError('--all-layers needs --exit-code');
   try {
     // A plan sends no stages, so the SDK does not check them.
     checkPlan({ stages: flags.rollout ?? [] }, 'rollout', {});
@@ -83,7 +82,9 @@ export async function planOfFolder(
     throw usageError(messageOf(error));
   }
   const jobOf = jobsOf(await readSettingsFolder(path, output), flags);
-  await withClient(options, (latchkey) => showFolderPlan(jobOf(latchkey), path, format, output));
+  await withClient(options, (latchkey) =>
+    showFolderPlan(jobOf(latchkey), path, { ...format, allLayers: flags.allLayers === true }, output),
+  );
 }
 
 /** Checks the flags before there is a client. @throws CliError (usage) */

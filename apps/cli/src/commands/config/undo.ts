@@ -1,5 +1,6 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import type { ConfigUndoOptions, RecordedChange } from '@latchkey/sdk';
+import { LatchkeyError, undoAll } from '@latchkey/sdk-core';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { globalOptions } from '../arguments/global-options.js';
@@ -10,23 +11,43 @@ import { deliver } from './deliver.js';
 import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
 
+type Flags = Omit<ConfigUndoOptions, keyof DeliveryFlags> & DeliveryFlags & { readonly all?: true };
+
 export function addUndoCommand(parent: Command, output: Output): void {
   const undo = parent
     .command('undo')
     .description('Reverts the last change of a key or a namespace. A second undo reverts the first.')
     .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
-    .option('--revision <revision>', 'revert this change, unless its keys have changed since', parseRevision);
-  withChangeFlags(undo).action(
-    async (path: string, given: Omit<ConfigUndoOptions, keyof DeliveryFlags> & DeliveryFlags, command: Command) => {
-      const options = globalOptions(command);
-      const { namespace, ...scope } = path.includes('/') ? parseConfigKey(path) : { namespace: path };
-      const { delivery, flags } = splitDelivery(given);
-      await deliver(options, output, { namespace, delivery }, async (config, planned) => {
-        const result = await config.undo({ ...flags, ...scope, ...planned });
-        const written = writtenDiff(result);
-        return { ...written, text: (note) => `undo of ${describe(result.undone)}\n${written.text(note)}` };
-      });
-    },
+    .option('--revision <revision>', 'revert this change, unless its keys have changed since', parseRevision)
+    .addOption(
+      new Option('--all', 'revert it in every namespace that it changed, as one revision').conflicts([
+        'ifAccepted',
+        'check',
+        'rollout',
+        'strict',
+      ]),
+    );
+  withChangeFlags(undo).action(async (path: string, { all, ...given }: Flags, command: Command) => {
+    const options = globalOptions(command);
+    const { namespace, ...scope } = path.includes('/') ? parseConfigKey(path) : { namespace: path };
+    const { delivery, flags } = splitDelivery(given);
+    await deliver(options, output, { namespace, delivery }, async (config, planned, latchkey) => {
+      const request = { ...flags, ...scope, ...planned };
+      const result = await (all
+        ? undoAll(latchkey, { ...request, namespace }).catch(explainOldNode)
+        : config.undo(request));
+      const written = writtenDiff(result);
+      const joint = all && { namespaces: [...new Set(result.changes.map(({ key }) => parseConfigKey(key).namespace))] };
+      return { ...written, ...joint, text: (note) => `undo of ${describe(result.undone)}\n${written.text(note)}` };
+    });
+  });
+}
+
+function explainOldNode(error: unknown): never {
+  if (!(error instanceof LatchkeyError) || error.details['field'] !== 'all') throw error;
+  throw new LatchkeyError(
+    'UPGRADE_REQUIRED',
+    '--all needs Latchkey 0.7 on every node; undo each namespace with --revision',
   );
 }
 

@@ -2,6 +2,8 @@ import type { ConfigNote, ConfigWarning, ReviewedDiff, Rollout } from '@latchkey
 
 /** What a command's write returned. */
 export type Written = {
+  /** The changed namespaces, if the write is not limited to the one that the command names. */
+  readonly namespaces?: readonly string[];
   /** The `--json` document of a plain write. `revision` means nothing while there is a `rollout`. */
   readonly result: {
     readonly revision: number;

@@ -32,7 +32,11 @@ export type Stack = { readonly namespaces: readonly string[]; readonly readers: 
 type Kind = HiddenSetting['kind'];
 type Protected = Guarded & { readonly kind: Kind; readonly source?: string };
 type Layer = { readonly namespace: string; readonly stored: Snapshot; readonly guarded: readonly Protected[] };
-type Scene = { readonly parts: ConfigParts; readonly files: ReadonlyMap<string, Compared>; readonly may: Guard['may'] };
+export type Scene = {
+  readonly parts: ConfigParts;
+  readonly files: ReadonlyMap<string, Compared>;
+  readonly may: Guard['may'];
+};
 
 const NAMING = { edit: 'nothing', deletion: 'nothing', unsynced: 'nothing', source: 'folder', secret: 'key' } as const;
 
@@ -146,7 +150,7 @@ function adoptedFields(key: string, value: unknown, isSynced: (key: string) => b
 }
 
 /** A layer may be larger than a snapshot. */
-function* storedIn({ reader }: ConfigParts, namespace: string): Steps<Snapshot> {
+export function* storedIn({ reader }: ConfigParts, namespace: string): Steps<Snapshot> {
   const stored = new Map<string, Uint8Array>();
   for (const key of currentKeys(reader, settingKey(namespace))) {
     const record = reader.get(key);

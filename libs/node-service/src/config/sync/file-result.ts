@@ -24,6 +24,7 @@ import { hasRecords } from './bases.js';
 import { viewerOf, type Compared } from './compare-file.js';
 import { isKind } from './forms.js';
 import { isSecret } from './json-values.js';
+import { oldNamespaceNotes } from './old-namespace.js';
 import { otherSourceNotes } from './other-sources.js';
 import { adoptionsOf } from './stepwise/adopt-by-comment.js';
 import { runningRollout } from './stepwise/running-rollout.js';
@@ -49,6 +50,7 @@ export async function fileResult(
   const isOther = otherAuthors(parts, compared, call);
   const all = [result.notes ?? [], notes, notesOf(parsed.imported, compared.kept), await schemaNotes(parts, compared)];
   all.push(await scheduler.run(otherSourceNotes(parts.reader, compared, call.guard.may)));
+  all.push(await scheduler.run(oldNamespaceNotes(parts.reader, compared, call.guard.may)));
   const search = { source: viewerOf(request).source, author: authorOf(parts, request, call), isOther };
   return {
     ...result,

@@ -38,7 +38,7 @@ export function* otherSourceNotes(
   );
   if (takeOver === undefined) return notes;
   const leftText = (named: string): string =>
-    `${named}: stays with ${sourceText(takeOver)}, because this folder lacks it; to delete it, take it over first, and drop it in a later commit`;
+    `${named}: stays with ${sourceText(takeOver)}, because this folder lacks it; that is right if another folder has it. Otherwise, to delete it, take it over first, and drop it in a later commit`;
   const lacking = folder
     ? yield* vanishedFiles(reader, { folder, source: former, author: '', isOther: () => false }, may)
     : [];

@@ -19,12 +19,13 @@ import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
 import { schemasOf } from '../import-export.js';
 import { commandOf } from '../planner/planned-change.js';
 import { firstOf } from '../planner/warning-text.js';
-import { hiddenBySync, stacksOf, type Stack } from './across-layers.js';
+import { hiddenBySync, stacksOf, type Scene, type Stack } from './across-layers.js';
 import { hasRecords } from './bases.js';
 import { compareFile, hasConflict, type Compared } from './compare-file.js';
 import { fileResult } from './file-result.js';
 import { isSecret } from './json-values.js';
 import { LastPlan, lastWriteIn } from './last-plan.js';
+import { layerOverrides } from './later-layers.js';
 import { changeOf, commitMarks, commitOf, fitsOneCommand, marksOf, type Part } from './sync-command.js';
 
 type PlanRequest = RequestOf<'configFolderPlan'>;
@@ -38,6 +39,9 @@ type PlannedFile = Part & {
 type Survey = Pick<PlanResult, 'hidden' | 'basis'> & {
   readonly stacks: readonly Stack[];
   readonly layers: readonly string[];
+  readonly scene: Scene;
+  /** Also the stacks without a change. */
+  readonly all: readonly Stack[];
 };
 
 /** A child process reads one file while the node compares another. */
@@ -59,7 +63,8 @@ export async function planFolder(parts: ConfigParts, request: PlanRequest, call:
     }
   });
   const files = outcomes.flatMap(({ planned }) => planned ?? []);
-  const { hidden, basis, stacks } = await surveyOf(parts, files, call);
+  const { hidden, basis, stacks, scene, all } = await surveyOf(parts, files, call);
+  const overrides = await schedulerOf(parts.clock).run(layerOverrides(scene, all));
   const isAtomic = hasRecords(parts.reader) && fitsOneCommand(valuesOf(files));
   const asks = check === true && isAtomic && files.length === given.length;
   if (asks) lastPlanOf(parts).keep(call.sink, { request, schemaRevision, files });
@@ -69,6 +74,7 @@ export async function planFolder(parts: ConfigParts, request: PlanRequest, call:
   return {
     files: outcomes.map(({ result }) => result),
     hidden,
+    overrides,
     basis,
     hasRecords: hasRecords(parts.reader),
     isAtomic,
@@ -230,7 +236,8 @@ async function surveyOf(
     changes: await scheduler.run(digestOfChanges(planned)),
     scene: await scheduler.run(digestOfScene(parts, stacks, layers)),
   };
-  return { stacks, layers, basis, hidden: await scheduler.run(hiddenBySync({ parts, files, may }, all)) };
+  const scene = { parts, files, may };
+  return { stacks, layers, basis, scene, all, hidden: await scheduler.run(hiddenBySync(scene, all)) };
 }
 
 /** Of the changed keys, their bases, and the edits that give way. The files decide the rest, so it covers no value. */

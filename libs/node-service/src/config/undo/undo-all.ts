@@ -1,0 +1,146 @@
+import { createHash } from 'node:crypto';
+import { warned, type ConfigWarning, type RequestOf, type ResultOf, type WireDifference } from '@latchkey/contracts';
+import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
+import { CONFIG_PREFIX, prefixRange, type ConfigChangeCommand, type StateReader } from '@latchkey/state-machine';
+import { throwIfDenied } from '../../auth/denials.js';
+import { keysWithHistory } from '../../kv/pages.js';
+import type { RunCall } from '../../requests/handler.js';
+import { maskedChanges } from '../../secrets/masked-changes.js';
+import { settingPath } from '../../secrets/secret-sealer.js';
+import { checkSize } from '../../secrets/secret-writes.js';
+import { bytesOfText } from '../../wire/key-text.js';
+import { WireError } from '../../wire/wire-error.js';
+import { changeCommandOf, settingKey } from '../config-command.js';
+import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
+import { commandOf } from '../planner/planned-change.js';
+import { Review } from '../planner/review.js';
+import { withinNamespace } from '../schema-checker.js';
+import { changesAt, differences, snapshotAt } from '../snapshots.js';
+import {
+  hasChangedSince,
+  lastStep,
+  overtaken,
+  recordedChange,
+  stepsOfChange,
+  targetOf,
+  type Step,
+} from './past-change.js';
+import { otherSteps } from './rest-of-commit.js';
+
+type Request = RequestOf<'configUndo'>;
+
+/** What the undo does in one namespace. */
+type Part = {
+  readonly namespace: string;
+  readonly keys: readonly string[];
+  /** Without the settings that have their earlier value again, so that this can finish the undo of one namespace. */
+  readonly open: readonly Step[];
+  readonly changes: readonly WireDifference[];
+  readonly writes: ConfigChangeCommand['writes'];
+  readonly review: Review;
+};
+
+/** Restores what one change replaced in all of its namespaces, under one revision. @throws WireError */
+export async function undoAll(parts: ConfigParts, request: Request, call: RunCall): Promise<ResultOf<'configUndo'>> {
+  const { reader } = parts;
+  const scheduler = schedulerOf(parts.clock);
+  const undone = recordedChange(reader, request, await scheduler.run(stepsOfChange(reader, request)));
+  const all: Part[] = [];
+  for (const [namespace, steps] of await scheduler.run(stepsByNamespace(reader, undone.revision)))
+    all.push(await partOf(parts, { namespace, dryRun: request.dryRun === true }, steps, call));
+  const command = {
+    ...changeCommandOf({ comment: `undo of revision ${undone.revision}`, ...request, changes: [] }),
+    prefix: CONFIG_PREFIX,
+    writes: all.flatMap(({ writes }) => writes),
+    requestHash: createHash('sha256').update(JSON.stringify(request)).digest('hex'),
+  };
+  checkSize(command);
+  const changedSince = (): Step | undefined =>
+    all.flatMap(({ open }) => open).find((step) => hasChangedSince(reader, step));
+  const notes =
+    all.length > 1 ? [] : await scheduler.run(otherSteps(reader, request.namespace, undone.revision, call.guard.may));
+  const { revision } = reader;
+  if (request.dryRun === true) {
+    if (changedSince() !== undefined) throw overtaken(undone, changedSince(), settingPath);
+    await parts.proposer.rehearse(command);
+    return { revision, ...(await scheduler.run(described(parts, all, 'foreseen'))), ...warned([], notes), undone };
+  }
+  const outcome = await untilUndisturbed(() => commit(parts, command, call.origin)).catch((error: unknown) => {
+    const isOvertaken = error instanceof WireError && error.body.code === 'REVISION_MISMATCH';
+    throw isOvertaken ? overtaken(undone, changedSince(), settingPath) : error;
+  });
+  // A repeated request reports what its first attempt wrote.
+  if (outcome.count > 0 && outcome.revision <= revision)
+    for (const [at, part] of all.entries())
+      all[at] = { ...part, changes: await changesAt(parts, part, outcome.revision) };
+  return {
+    revision: outcome.revision,
+    ...(await scheduler.run(described(parts, all, 'stored'))),
+    ...warned([], notes),
+    undone,
+  };
+}
+
+function* stepsByNamespace(reader: StateReader, revision: number): Steps<ReadonlyMap<string, readonly Step[]>> {
+  const found = new Map<string, Step[]>();
+  for (const key of keysWithHistory(reader, CONFIG_PREFIX)) {
+    yield 2;
+    const step = lastStep(reader.configHistory.versions(key), revision);
+    if (step?.version.modRevision !== revision) continue;
+    const [namespace = '', name] = settingPath(key).split('/');
+    // A transaction can write a key that is in no namespace.
+    if (name === undefined) continue;
+    if (found.get(namespace)?.push(step) === undefined) found.set(namespace, [step]);
+  }
+  return found;
+}
+
+/** @throws WireError if the caller lacks a permission, or the namespace's history no longer has all of the change */
+async function partOf(parts: ConfigParts, request: Request, steps: readonly Step[], { guard }: RunCall): Promise<Part> {
+  const { reader } = parts;
+  const { namespace, dryRun } = request;
+  const range = prefixRange(settingKey(namespace));
+  throwIfDenied(guard.denial([{ permission: 'read', range }]));
+  recordedChange(reader, request, steps);
+  const ifRevisions = new Map(steps.map(({ version, ifRevision }) => [withinNamespace(version.key), ifRevision]));
+  const keys = [...ifRevisions.keys()];
+  const current = await snapshotAt(parts, { namespace, keys }, reader.revision);
+  const changes = await schedulerOf(parts.clock).run(
+    oneStep(() => differences(current, targetOf(reader, steps, settingPath))),
+  );
+  if (dryRun !== true && changes.length > 0) throwIfDenied(guard.denial([{ permission: 'write', range }]));
+  const [changed, folder] = [new Set(changes.map(({ key }) => key)), bytesOfText(`${namespace}/`)];
+  return {
+    namespace,
+    keys,
+    changes,
+    open: steps.filter(({ version }) => changed.has(withinNamespace(version.key))),
+    writes: commandOf(parts, { request, ifRevisions }, changes).writes.map((write) => ({
+      ...write,
+      name: folder + write.name,
+    })),
+    review: new Review(
+      parts,
+      { namespace, writes: changes.map(({ key, after }) => ({ key, value: after })) },
+      guard.may,
+    ),
+  };
+}
+
+function* described(
+  parts: ConfigParts,
+  all: readonly Part[],
+  tense: 'foreseen' | 'stored',
+): Steps<Pick<ResultOf<'configUndo'>, 'changes' | 'warnings'>> {
+  const [changes, warnings] = [new Array<WireDifference>(), new Array<ConfigWarning>()];
+  for (const { namespace, changes: own, review } of all) {
+    const pathOf = (key: string): string => `${namespace}/${key}`;
+    for (const change of yield* maskedChanges(parts, settingKey(namespace), own))
+      changes.push({ ...change, key: pathOf(change.key) });
+    for (const { code, keys, message } of yield* review.warnings(tense))
+      // A review knows one namespace, so it cannot foresee what the later layers will have.
+      if (tense === 'stored' || code !== 'SHADOWED')
+        warnings.push({ code, keys: keys.map(pathOf), message: `${namespace}: ${message}` });
+  }
+  return { changes, ...warned(warnings) };
+}

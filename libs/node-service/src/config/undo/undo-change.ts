@@ -1,0 +1,52 @@
+import { warned, type RequestOf, type ResultOf } from '@latchkey/contracts';
+import { schedulerOf } from '@latchkey/scheduler';
+import type { RunCall } from '../../requests/handler.js';
+import { WireError } from '../../wire/wire-error.js';
+import type { ConfigParts } from '../config-parts.js';
+import { applyPlan } from '../planner/planned-change.js';
+import { withinNamespace } from '../schema-checker.js';
+import { hasChangedSince, overtaken, recordedChange, stepsOfChange, targetOf, type Step } from './past-change.js';
+import { restOfCommits } from './rest-of-commit.js';
+
+/**
+ * Restores what one change replaced. The state machine checks that those settings are unchanged, so a concurrent write is never lost,
+ * and a repeated request gets the outcome of its first attempt.
+ * @throws WireError
+ */
+export async function undoChange(
+  parts: ConfigParts,
+  request: RequestOf<'configUndo'>,
+  call: RunCall,
+): Promise<ResultOf<'configUndo'>> {
+  const { reader, clock } = parts;
+  const steps = await schedulerOf(clock).run(stepsOfChange(reader, request));
+  const undone = recordedChange(reader, request, steps);
+  const target = targetOf(reader, steps);
+  const ifRevisions = new Map(steps.map(({ version, ifRevision }) => [withinNamespace(version.key), ifRevision]));
+  const changedSince = (): Step | undefined => steps.find((step) => hasChangedSince(reader, step));
+  if (request.dryRun === true && changedSince() !== undefined) throw overtaken(undone, changedSince());
+  try {
+    const planned = {
+      ...request,
+      comment: request.comment ?? `undo of revision ${undone.revision}`,
+      keys: [...ifRevisions.keys()],
+    };
+    const plan = {
+      request: planned,
+      call,
+      isExact: false,
+      targetOf: () => target,
+      ifRevisions,
+      names: (key: string) => ifRevisions.has(key),
+    };
+    const result = await applyPlan(parts, plan);
+    const rest = await schedulerOf(clock).run(
+      restOfCommits(reader, request.namespace, new Set([undone.revision]), call.guard.may),
+    );
+    return { ...result, ...warned([], [...(result.notes ?? []), ...rest]), undone };
+  } catch (error) {
+    throw error instanceof WireError && error.body.code === 'REVISION_MISMATCH'
+      ? overtaken(undone, changedSince())
+      : error;
+  }
+}
