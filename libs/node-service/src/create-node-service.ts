@@ -15,6 +15,7 @@ import { SessionOrder } from './config/session-order.js';
 import { ValidatingProposer } from './config/validating-proposer.js';
 import { EarlyRenewals } from './early-renewals/early-renewals.js';
 import { LoadGate } from './early-renewals/load-gate.js';
+import { ShortTail } from './early-renewals/short-tail.js';
 import { ClusterHealth } from './health/cluster-health.js';
 import { ProcessHealth } from './health/process-health.js';
 import { ProcessStop } from './stopping/process-stop.js';
@@ -109,8 +110,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger: loggers.part('node') });
   const replica = (): ClusterNode['serving'] => node.serving;
   const proposer = new Proposer(replica, node.clusterVersion);
-  const early = new EarlyRenewals(clock, loggers.part('standby'));
-  events.onLeadershipReady(() => early.stopRenewing());
+  const early = attachEarlyRenewals({ options, clock, node, events }, loggers);
   const { access, start, stop } = attachAccess({ options, clock, node, early, proposer, logger: loggers.part('node') });
   const core: Core = { options, access, clock, node, events, proposer };
   const { reader } = node.state;
@@ -167,6 +167,19 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     connect: (link, principal, slot) =>
       new ClientConnection({ ...connectionParts, gate: new LoadGate(early, clock) }, link, principal, slot),
   };
+}
+
+function attachEarlyRenewals(
+  { options, clock, node, events }: Omit<Core, 'proposer' | 'access'>,
+  loggers: Loggers,
+): EarlyRenewals {
+  const early = new EarlyRenewals(clock, loggers.part('standby'));
+  events.onLeadershipReady(() => early.stopRenewing());
+  if (options.standbys !== undefined) {
+    const tail = new ShortTail(node.replica, node.state.reader, clock);
+    events.onPersisted(({ byteCount }) => tail.logGrew(byteCount));
+  }
+  return early;
 }
 
 const pastValuesOf = (node: ClusterNode): PastValues =>

@@ -3,9 +3,11 @@ import { logIndex, term } from '@latchkey/raft';
 import { envelopeOfStoppedNode } from '@latchkey/replica';
 import { CURRENT_BEHAVIOUR, encodeCommandBatch, leaseId } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { SystemClock } from '../cluster/system-clock.js';
 import { EarlyRenewals } from './early-renewals.js';
 import { LoadGate } from './load-gate.js';
+import { BURST, MAX_TAIL_BYTES, MAX_TAIL_REVISIONS, ShortTail } from './short-tail.js';
 
 const ID = leaseId('0000000000000001');
 
@@ -65,4 +67,19 @@ it('after a load, new requests wait for the repeats of refused ones, but not for
   expect([2, 1, 2, 3].map((id) => repeating.refusal(id, 'put') === null)).toEqual([false, true, true, true]);
   nowMs = 1_000;
   expect(silent.refusal(2, 'put')).toBeNull();
+});
+
+it('a long tail gets one checkpoint, but not before a burst has ended', async () => {
+  const [state, clock] = [{ revision: 1e9 }, new VirtualClock()];
+  let count = 0;
+  const tail = new ShortTail({ checkpoint: async () => logIndex((count += 1)) }, state, clock);
+  const countAfter = async (byteCount: number, revisions = 0): Promise<number> => {
+    tail.logGrew(byteCount);
+    state.revision += revisions;
+    await clock.advance(BURST.withinMs);
+    return count;
+  };
+  expect([await countAfter(MAX_TAIL_BYTES - 1), await countAfter(1)]).toEqual([0, 1]);
+  expect([await countAfter(1, MAX_TAIL_REVISIONS), await countAfter(1, BURST.revisions)]).toEqual([1, 1]);
+  expect([await countAfter(0), await countAfter(0)]).toEqual([2, 2]);
 });
