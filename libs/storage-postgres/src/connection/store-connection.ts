@@ -27,7 +27,6 @@ import { isShared, prepareSession, type Session, type SessionLocator } from './s
 import { SERVER_CHANGED } from './transaction-scope.js';
 import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
 import { AddInstancesView1766600000000 } from '../migrations/1766600000000-add-instances-view.js';
-import { ShowTimedHolds1766700000000 } from '../migrations/1766700000000-show-timed-holds.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 /** The server cancels a statement after this long. */
@@ -77,7 +76,7 @@ type SessionOptions = { readonly applicationName: string; readonly maxIdleInTran
  */
 export class StoreConnection {
   private lostBecause: Error | null = null;
-  private url = '';
+  url = '';
   private session: Session = { locator: 0, server: '' };
 
   private constructor(
@@ -133,7 +132,6 @@ export class StoreConnection {
         AddLimitedAnswers1766400000000,
         AddLockViews1766500000000,
         AddInstancesView1766600000000,
-        ShowTimedHolds1766700000000,
       ],
       migrationsTableName: MIGRATIONS_TABLE,
       installExtensions: false,

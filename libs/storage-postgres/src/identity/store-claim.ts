@@ -17,6 +17,7 @@ import {
 import { MIGRATION_LOCK } from '../connection/session-names.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 import { NEWEST_STORE_FORMAT } from './store-format.js';
+import { HAS_OLD_VIEWS, updateViews } from '../migrations/view-updates.js';
 
 /** The node and cluster that a store belongs to. */
 export type StoreOwnership = { readonly nodeId: string; readonly clusterId: string };
@@ -33,17 +34,19 @@ export type StoreClaim = {
  * Creates or updates the tables. An advisory lock serializes processes that start at the same time. The transaction
  * that holds it also does the work, so that a `LockWatch` sees what it waits for. Discard the connection after a failure.
  */
-export async function migrate({ client, dataSource, runner }: StoreConnection): Promise<void> {
+export async function migrate(connection: StoreConnection): Promise<void> {
+  const { client, dataSource, runner } = connection;
   const executor = new MigrationExecutor(dataSource, runner);
   executor.transaction = 'all';
-  const known = await client.query<{ readonly found: string | null }>(
-    `SELECT to_regclass('${SCHEMA}.${MIGRATIONS_TABLE}')::text AS found`,
+  const known = await client.query<{ readonly found: string | null; readonly hasOldViews: boolean }>(
+    `SELECT to_regclass('${SCHEMA}.${MIGRATIONS_TABLE}')::text AS found, ${HAS_OLD_VIEWS} AS "hasOldViews"`,
   );
   // Usually no migration is pending, and the lock is not needed.
   if (known.rows[0]?.found !== null) {
     // TypeORM's own check reads `information_schema`, which is slow in a new session.
     const { rows } = await client.query<{ readonly name: string }>(`SELECT name FROM ${SCHEMA}.${MIGRATIONS_TABLE}`);
-    if (dataSource.migrations.every(({ name }) => rows.some((row) => row.name === name))) return;
+    if (dataSource.migrations.every(({ name }) => rows.some((row) => row.name === name)))
+      return known.rows[0]?.hasOldViews === true ? updateViews(connection) : undefined;
   }
   await runner.startTransaction();
   await client.query('SELECT pg_advisory_xact_lock($1)', [MIGRATION_LOCK]);
@@ -54,6 +57,7 @@ export async function migrate({ client, dataSource, runner }: StoreConnection): 
   await client.query('SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout TO DEFAULT');
   await executor.executePendingMigrations();
   await runner.commitTransaction();
+  await updateViews(connection);
 }
 
 /**

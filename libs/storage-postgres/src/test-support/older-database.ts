@@ -15,11 +15,9 @@ import { AddLimitedReads1766300000000 } from '../migrations/1766300000000-add-li
 import { AddLimitedAnswers1766400000000 } from '../migrations/1766400000000-add-limited-answers.js';
 import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
 import { AddInstancesView1766600000000 } from '../migrations/1766600000000-add-instances-view.js';
-import { ShowTimedHolds1766700000000 } from '../migrations/1766700000000-show-timed-holds.js';
 
 /** Newest first. */
 const MIGRATIONS = [
-  ShowTimedHolds1766700000000,
   AddLockViews1766500000000,
   AddInstancesView1766600000000,
   AddLimitedAnswers1766400000000,
