@@ -33,6 +33,7 @@ async function extendAt(ageMs: number, isRenewed: boolean = true) {
   const parts = {
     reader,
     leases,
+    clock,
     config: { proposer: { propose } },
     readBarrier: done,
     requireUpgrade: done,

@@ -7,18 +7,27 @@ import type { Call, HandlerParts, RunCall } from '../requests/handler.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { errorOfRefused, usedBefore } from '../wire/recalled-outcome.js';
 import { WireError, wireError } from '../wire/wire-error.js';
+import type { Clock } from '@latchkey/replica';
+import { schedulerOf } from '@latchkey/scheduler';
 
 const SHORTENS_SESSION =
   'ttlMs: this lease is the session of an SDK client, which relies on its TTL; for a timed lock, use its holdId';
 
+const STEP_COST_MS = 0.05;
+
+/** A frame may have a thousand of these requests, which would otherwise all go on in one turn. */
+const admitted = (clock: Clock): Promise<void> =>
+  new Promise((resolve) => schedulerOf(clock).admit(STEP_COST_MS, resolve));
+
 /** @throws WireError, ReplicaError */
 export async function retimeLease(
-  { reader, leases, config: { proposer }, readBarrier, requireUpgrade }: HandlerParts,
+  { reader, leases, clock, config: { proposer }, readBarrier, requireUpgrade }: HandlerParts,
   request: RequestOf<'leaseRetime'>,
   { origin }: RunCall,
 ): Promise<ResultOf<'leaseRetime'>> {
   const { ttlMs = null, unchangedSince = null } = request;
   const id = leaseId(request.id);
+  await admitted(clock);
   await requireUpgrade("changing a lease's TTL", BEHAVIOURS.timedLocks);
   if (unchangedSince === null && ttlMs !== null) {
     await readBarrier();
@@ -31,6 +40,7 @@ export async function retimeLease(
   if (outcome === undefined) throw new Error('a command has no outcome');
   if (outcome.type === 'refused') throw new WireError(errorOfRefused(outcome, unchangedSince !== null));
   if (outcome.type !== 'leaseUpdated') throw new WireError(usedBefore(outcome));
+  await admitted(clock);
   // The entry alone guarantees nothing: an expiry or a checkpoint that the leader decided earlier may follow it in the log.
   const left = await leases.renew(id, () => reader.lease(id)?.ttlMs);
   if (left === null) throw leaseNotFound();
@@ -39,13 +49,14 @@ export async function retimeLease(
 
 /** @throws WireError, ReplicaError */
 export async function holdInfo(
-  { reader, leases, readBarrier, requireUpgrade }: HandlerParts,
+  { reader, leases, clock, readBarrier, requireUpgrade }: HandlerParts,
   request: RequestOf<'holdInfo'>,
   { guard }: Call,
 ): Promise<ResultOf<'holdInfo'>> {
   const id = leaseId(request.id);
   await requireUpgrade('a timed lock', BEHAVIOURS.timedLocks);
   await readBarrier();
+  await admitted(clock);
   throwIfDenied(guard.denial());
   const hold = reader.timedHold(id);
   if (hold === null) throw leaseNotFound();

@@ -16,11 +16,15 @@ export function executeCommand(context: ApplyContext, command: Command): Work<Ou
 }
 
 function executeGuarded(context: ApplyContext, command: Command): Work<Outcome> {
-  const definition = definitionOf(command.type);
+  const { type } = command;
+  // The commands of a plain lock write no setting, and end no timed hold.
+  if (type === 'queueEnter' || type === 'queueLeave') return execute(context, command);
   const hasHolds = context.state.queues.hasTimedHolds;
-  const work =
-    protectSecrets(context, command) ??
-    enforceSchemas(context.state, command) ??
-    (context.actor === null ? definition.execute(context, command) : executeAudited(context, command, definition));
+  const work = protectSecrets(context, command) ?? enforceSchemas(context.state, command) ?? execute(context, command);
   return hasHolds ? withHoldLeasesEnded(context, work) : work;
+}
+
+function execute(context: ApplyContext, command: Command): Work<Outcome> {
+  const definition = definitionOf(command.type);
+  return context.actor === null ? definition.execute(context, command) : executeAudited(context, command, definition);
 }
