@@ -11,7 +11,11 @@ const MAX_CLEARED_RANGES = 1_000;
 /** A release without a caller also ends the default caller's entry, so the two count as one. */
 const nameOf = ({ space, name, caller = DEFAULT_CALLER }: QueueEntryId): string => `${space}/${name}/${caller}`;
 
-type Activity = { readonly left: Set<string>; readonly open: Map<string, QueueEntryId> };
+type Activity = {
+  readonly unread: (QueueEntryId & { readonly isEntering: boolean })[];
+  readonly left: Set<string>;
+  readonly open: Map<string, QueueEntryId>;
+};
 
 /** What the commands of the log's tail may have done to the queues. Their outcomes are unknown. */
 export class QueueActivity {
@@ -19,16 +23,11 @@ export class QueueActivity {
   #cleared: KeyRange[] = [];
 
   entered(id: QueueEntryId): void {
-    const { space, name, leaseId, caller } = id;
-    // A copy, because a command also refers to the bytes of its entry.
-    this.#of(leaseId).open.set(nameOf(id), { space, name, leaseId, caller });
+    this.#note(id, true);
   }
 
   left(id: QueueEntryId): void {
-    const { left, open } = this.#of(id.leaseId);
-    const name = nameOf(id);
-    left.add(name);
-    open.delete(name);
+    this.#note(id, false);
   }
 
   /** Entries in this range may have been removed by force. */
@@ -53,9 +52,23 @@ export class QueueActivity {
     return this.#cleared.some((range) => contains(range, key));
   }
 
+  /** Only keeps a copy, because the first renewal waits for this, and few leases are asked about. */
+  #note({ space, name, leaseId, caller }: QueueEntryId, isEntering: boolean): void {
+    const step = { space, name, leaseId, caller, isEntering };
+    if (this.#byLease.get(leaseId)?.unread.push(step) === undefined)
+      this.#byLease.set(leaseId, { unread: [step], left: new Set(), open: new Map() });
+  }
+
   #of(leaseId: LeaseId): Activity {
-    let activity = this.#byLease.get(leaseId);
-    if (activity === undefined) this.#byLease.set(leaseId, (activity = { left: new Set(), open: new Map() }));
+    const activity: Activity = this.#byLease.get(leaseId) ?? { unread: [], left: new Set(), open: new Map() };
+    for (const step of activity.unread.splice(0)) {
+      const name = nameOf(step);
+      if (step.isEntering) activity.open.set(name, step);
+      else {
+        activity.left.add(name);
+        activity.open.delete(name);
+      }
+    }
     return activity;
   }
 }
