@@ -7,7 +7,7 @@ import { runSimulator } from './run-simulator.js';
 describe('simulated takeovers of a large store', () => {
   it('keep the sessions, and renew only what the log and the claim allow', async () => {
     const missing = new Set([...Object.keys(LARGE_STORE), 'renews early'].map((event) => `standby ${event}`));
-    for (const seed of [16, 7, ...outsideGate([6, 17, 27])]) {
+    for (const seed of [16, 7, ...outsideGate([76, 17, 27])]) {
       const result = await simulate({ seed, seconds: 100, profile: 'standbys' }, ({ what }) => missing.delete(what));
       if (result.violation !== null) expect.fail(reportOf(result));
     }

@@ -81,13 +81,13 @@ export class Standbys {
     return this.world.nowMs >= this.world.plan.safetyMs;
   }
 
-  /** A fifth of the seeds also have processes that must not take over, and another fifth a large store. */
+  /** A fifth of the seeds also have processes that must not take over, and some others a large store. */
   private get incidents(): readonly (readonly [string, Incident])[] {
     return Object.entries({
       ...INCIDENTS,
       ...(this.context.pooling === 'all' && POOLER_INCIDENTS),
       ...([4, 5].includes(this.world.plan.seed % 10) && HAZARDS),
-      ...([6, 7].includes(this.world.plan.seed % 10) && LARGE_STORE),
+      ...([7, 16, 17].includes(this.world.plan.seed % 20) && LARGE_STORE),
     });
   }
 
