@@ -2,5 +2,5 @@
 import { assert } from '@japa/assert';
 import { configure, run } from '@japa/runner';
 
-configure({ files: ['dist/store.spec.js'], plugins: [assert()], timeout: 30_000 });
+configure({ files: ['dist/store-tests.js'], plugins: [assert()], timeout: 30_000 });
 await run();

@@ -138,12 +138,14 @@ export function leaseValue({ ttlMs, remainingTtlMs, isHold = false }: LeaseTerms
 }
 
 /** @throws MalformedCommandBatch */
-export const decodeLeaseValue = (value: Uint8Array): LeaseTerms =>
-  decodeWhole(value, (source) => ({
+export function decodeLeaseValue(value: Uint8Array): LeaseTerms {
+  const isHold = value.length % NUMBER_BYTES === 1 && value.at(-1) === HOLD_MARK;
+  const terms = decodeWhole(isHold ? value.subarray(0, -1) : value, (source) => ({
     ttlMs: source.uint64(),
-    remainingTtlMs: source.remaining <= 1 ? null : source.uint64(),
-    ...(source.remaining === 1 && value.at(-1) === HOLD_MARK && { isHold: source.byte() === HOLD_MARK }),
+    remainingTtlMs: source.remaining === 0 ? null : source.uint64(),
   }));
+  return isHold ? { ...terms, isHold } : terms;
+}
 
 export function leaseIdValue(leaseId: LeaseId): Uint8Array {
   const writer = new ByteWriter(LEASE_ID_BYTES);
