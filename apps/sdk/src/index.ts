@@ -36,10 +36,11 @@ export { Leadership } from './elections/leadership.js';
 export { PartitionGroup, type PartitionOwner } from './partitions/partition-group.js';
 export type { PartitionContext, PartitionHandler } from './partitions/partition-context.js';
 export type { PartitionOptions } from './partitions/partition-options.js';
-export type { CronContext, CronFunction, CronProgress } from './cron/cron-definition.js';
+export type { CronContext, CronFunction, CronProgress, CronRetry } from './cron/cron-definition.js';
 export type { JobHandle } from './cron/job-handle.js';
 export type {
   ControlOptions,
+  DismissOptions,
   JobControlResult,
   MoveOptions,
   MoveResult,
@@ -49,7 +50,7 @@ export type {
   JobStatus,
   RunJobOptions,
 } from '@latchkey/job-status';
-export type { CronJob, CronOptions } from './cron/cron-job.js';
+export type { CronCallOptions, CronJob, CronOptions } from './cron/cron-job.js';
 export type { RecordedRun, RunOnceContext, RunOnceOptions } from './once/run-once.js';
 export type { JobLogger } from './jobs/job-logger.js';
 

@@ -160,11 +160,11 @@ export class Latchkey implements AsyncDisposable {
     return this.onceRunner.run(name, work, options) as Promise<Result>;
   }
 
-  /** The same as the next signature, for options that are shared with `@CronOnce`: `disabled` may be a function, which is called once. */
+  /** The same as the next signature, for options that are shared with `@CronOnce`: `disabled` may be a function, which is called once, and `catchUp` may be `'all'`. */
   cron(name: string, schedule: string, work: CronFunction, options?: CronCallOptions): Promise<CronJob>;
   /**
    * Calls `work` at each fire time, on one of the replicas that schedule a job of this name.
-   * @param schedule a cron expression of five fields, or six with seconds first
+   * @param schedule a cron expression of five fields, or six with seconds first; or an interval, such as `@every 90s`
    * @throws InvalidArgumentError; PermissionDeniedError; UnavailableError
    */
   // oxlint-disable-next-line typescript/unified-signatures -- programs derive types from the last signature

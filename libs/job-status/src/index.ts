@@ -11,9 +11,18 @@ export {
 export { movePartition, type MoveOptions, type MoveResult } from './move-partition.js';
 export { ControlError, requesterOf } from './control-store.js';
 export type { ControlOptions, ControlStore, KeyChange, KeyWrite } from './control-store.js';
-export { isFinished, nextAttempt, outcomeOf, runOf, whyGivenUp, type Attempt, type RunEnd } from './cron/outcomes.js';
+export {
+  awaitingRetry,
+  isFinished,
+  nextAttempt,
+  outcomeOf,
+  runOf,
+  whyGivenUp,
+  type Attempt,
+  type RunEnd,
+} from './cron/outcomes.js';
 export { readJobs, readJobStatus, statusOf, type JobSource, type JobStatus } from './cron/cron-status.js';
-export { isOffSchedule, latestFireMs, MAX_AHEAD_MS, MISSED_AFTER_MS } from './cron/fire-times.js';
+export { firstFireTimeIn, isOffSchedule, latestFireMs, MAX_AHEAD_MS, MISSED_AFTER_MS } from './cron/fire-times.js';
 export { pauseJob, readJobHistory, removeJob, resumeJob, type JobControlResult } from './cron/job-controls.js';
 export type { JobEvent, JobRun, RunSlot } from './cron/job-events.js';
 export { JOB_PROBLEM_KINDS, type JobProblem } from './cron/job-problems.js';
@@ -27,6 +36,9 @@ export {
   viewOf,
   type JobView,
 } from './cron/job-view.js';
+export { dismissJob, type DismissOptions } from './cron/job-controls.js';
+export { parseInterval } from './cron/intervals.js';
+export { backlogOf } from './cron/owed-times.js';
 export { Ledger } from './cron/ledger.js';
 export { defaultFireMs, runJob, type RunJobOptions } from './cron/run-request.js';
 export { latestOrNext, scheduleOf, timeText, wasDue, type Schedule } from './cron/schedules.js';
@@ -34,9 +46,11 @@ export { CRON_CLAIMS, CRON_RECORDS, CronKeys, PartitionKeys } from '@latchkey/co
 export {
   controlNotesOf,
   detailsOf,
+  eventText,
   outcomeText,
   parseFireTime,
   requesterText,
   runText,
+  stateText,
   warningsOf,
 } from './job-texts.js';

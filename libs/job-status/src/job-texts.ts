@@ -3,6 +3,7 @@ import { CronKeys, type Requester } from '@latchkey/contracts';
 import { ControlError } from './control-store.js';
 import type { JobStatus } from './cron/cron-status.js';
 import type { JobEvent, JobRun } from './cron/job-events.js';
+import { ENDINGS } from './cron/outcomes.js';
 import { timeText } from './cron/schedules.js';
 
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?:(:\d\d)(?:(\.\d{1,3})0*)?)? ?(?:Z|([+-]\d\d)(?::?(\d\d))?)$/i;
@@ -37,24 +38,34 @@ export function warningsOf({ name, problems, lastRun }: JobStatus): readonly str
   return [...messages, `${name} shows only its last fire time: ${cause}`];
 }
 
-/** The controls that are in force. */
-export function controlNotesOf({ name, paused, requested }: JobStatus): readonly string[] {
+/** The state as people read it. */
+export const stateText = ({ state, retrying }: JobStatus): string =>
+  retrying && state === 'running' ? 'retrying' : state;
+
+/** What an entry of the history is called. */
+export const eventText = (event: JobEvent): string =>
+  event.kind === 'run' ? event.outcome : 'dismissed' in event ? 'dismissed' : event.kind;
+
+function retryText({ name, retrying, paused, lastRun }: JobStatus): string | null {
+  if (!retrying) return null;
+  const { fireTimeMs, attempt, attempts, atMs } = retrying;
+  const when = atMs === null ? 'is running' : paused ? 'waits for the pause to end' : `is due at ${timeText(atMs)}`;
+  const cause = lastRun?.retry && lastRun.error ? `, after ${lastRun.error}` : '';
+  return `${name} is retrying ${timeText(fireTimeMs)}: attempt ${attempt} of ${attempts} ${when}${cause}`;
+}
+
+/** The controls and the retry that are in force. */
+export function controlNotesOf(job: JobStatus): readonly string[] {
+  const { name, paused, requested, unresolved } = job;
   return [
+    retryText(job),
+    unresolved?.length ? `${name} needs attention until you rerun or dismiss each failed or missed fire time` : null,
     paused && `${name} was paused at ${timeText(paused.atMs)} ${requesterText(paused)}`,
     requested && `${name} has yet to start a run requested at ${timeText(requested.atMs)} ${requesterText(requested)}`,
   ].filter((note) => note !== null);
 }
 
 const OFF_SCHEDULE = 'not one of its fire times';
-
-const ENDINGS: Readonly<Record<JobRun['outcome'], string>> = {
-  running: 'goes on',
-  succeeded: 'succeeded',
-  failed: 'failed',
-  crashed: 'crashed',
-  interrupted: 'was interrupted',
-  timedOut: 'timed out',
-};
 
 /** As in `the run of invoices for 2025-03-01T03:00:00Z on billing@web-1[7]`. */
 export function runText(name: string, { fireTimeMs, instance, isOffSchedule }: JobRun): string {
@@ -72,10 +83,14 @@ export function outcomeText(name: string, run: JobRun): string {
 export function detailsOf(event: JobEvent): readonly string[] {
   if ('author' in event) return [requesterText(event)];
   if (event.kind !== 'run')
-    return event.lastFireTimeMs > event.fireTimeMs ? [`and all up to ${timeText(event.lastFireTimeMs)}`] : [];
-  const { attempt, interruptedBy, outcome, request, error } = event;
+    return [
+      event.lastFireTimeMs > event.fireTimeMs && `and all up to ${timeText(event.lastFireTimeMs)}`,
+      event.dismissed && requesterText(event.dismissed),
+    ].filter((detail) => typeof detail === 'string');
+  const { attempt, interruptedBy, outcome, request, retry, error } = event;
   return [
-    attempt > 1 && `attempt ${attempt}`,
+    retry && (retry.attempt > 1 || outcome === 'failed') && `attempt ${retry.attempt} of ${retry.attempts}`,
+    attempt > 1 && (retry ? `after crash ${attempt - 1}` : `attempt ${attempt}`),
     outcome === 'interrupted' && (interruptedBy === 'stop' ? 'its replica stopped' : 'it lost its lock'),
     event.isOffSchedule && OFF_SCHEDULE,
     request && `requested ${requesterText(request)}`,

@@ -32,13 +32,29 @@ export type CronContext<Checkpoint = unknown> = LockContext & {
 /** A cron job's function. Its parameter may be a `CronContext<Checkpoint>`. */
 export type CronFunction = { work(context: CronContext): unknown }['work'];
 
-export type CronDefinition = {
+/** How a run that throws is called again. */
+export type CronRetry = {
+  /** How many calls a fire time gets, including the first: 1 to 1,000. */
+  readonly attempts: number;
+  /** The delay before the second call, of up to 24 hours. It doubles each time, up to an hour. Default 1,000. */
+  readonly backoffMs?: number | undefined;
+};
+
+/** The options that `cron()` and `@CronOnce` share, checked. */
+export type RunPolicy = {
+  readonly catchUp: boolean;
+  /** `catchUp` is `'all'`. */
+  readonly runsAll?: boolean;
+  readonly compactHistory?: boolean;
+  readonly timeoutMs: number | undefined;
+  readonly retry?: Readonly<Record<keyof CronRetry, number>> | undefined;
+};
+
+export type CronDefinition = RunPolicy & {
   readonly name: string;
   readonly schedule: Schedule;
   /** All schedules that this process has under the job's name. */
   readonly schedules: readonly CronSchedule[];
-  readonly catchUp: boolean;
-  readonly timeoutMs: number | undefined;
   readonly work: CronFunction;
   /** Calls `work`, or a function that wraps it. */
   readonly call: (work: CronFunction, context: CronContext) => Promise<unknown>;

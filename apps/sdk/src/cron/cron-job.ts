@@ -6,12 +6,13 @@ import { logError } from '../jobs/failures.js';
 import { GLOBAL_CLOCK } from '../jobs/job-clock.js';
 import { logTo, type JobLogger } from '../jobs/job-logger.js';
 import { Problems } from '../jobs/problems.js';
+import { addStartedWork } from '../jobs/started-work.js';
 import { childController } from '../jobs/waiting.js';
 import { enclosingFrames } from '../locks/call-chain.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../option-checks.js';
 import { doNothing } from './claim-storage.js';
-import type { CronContext, CronHost } from './cron-definition.js';
-import { readCatchUp, readDisabled, readTimeoutMs, withNamedZone } from './cron-options.js';
+import type { CronContext, CronHost, CronRetry } from './cron-definition.js';
+import { readDisabled, readPolicy, withNamedZone } from './cron-options.js';
 import { CronScheduler } from './cron-scheduler.js';
 import { parseSchedule } from './schedule.js';
 
@@ -22,6 +23,10 @@ export type CronOptions = {
   readonly catchUp?: boolean | undefined;
   /** Aborts a run's signal after this long, and records the run as timed out. Default: no limit. */
   readonly timeoutMs?: number | undefined;
+  /** Calls a run that throws again, for the same fire time and with its checkpoint, on any replica. Default: no retry. */
+  readonly retry?: CronRetry | undefined;
+  /** Makes a frequent job write far less for each run. Tools older than 0.7 then omit up to 20 recent successes. Default false. */
+  readonly compactHistory?: boolean | undefined;
   /** Does not schedule the job in this process. `cron()` also takes a function, which it calls once. Default false. */
   readonly disabled?: boolean | undefined;
   /** Receives failures and warnings. Default: standard error. */
@@ -29,7 +34,9 @@ export type CronOptions = {
 };
 
 /** What `cron()` takes, which includes the options of `@CronOnce`. `CronOptions` stays narrow, because programs also read it. */
-export type CronCallOptions = Omit<CronOptions, 'disabled'> & {
+export type CronCallOptions = Omit<CronOptions, 'disabled' | 'catchUp'> & {
+  /** With `'all'`, up to 100 missed fire times run, oldest first, and a failed one is a problem until it is rerun or dismissed. */
+  readonly catchUp?: boolean | 'all' | undefined;
   readonly disabled?: boolean | (() => boolean) | undefined;
 };
 
@@ -47,6 +54,8 @@ const checkOptions = optionCheck<CronCallOptions>('cron', {
   timeZone: TEXT,
   catchUp: CHECKED_LATER,
   timeoutMs: CHECKED_LATER,
+  retry: CHECKED_LATER,
+  compactHistory: CHECKED_LATER,
   disabled: CHECKED_LATER,
   logger: CHECKED_LATER,
 });
@@ -84,8 +93,7 @@ export class CronJobs {
       name,
       schedule: parseSchedule(expression, timeZone, `the schedule of the job ${name}`),
       schedules: [withNamedZone(name, { expression, timeZone }, log)],
-      catchUp: readCatchUp(options.catchUp),
-      timeoutMs: readTimeoutMs('cron', options.timeoutMs),
+      ...readPolicy('cron', options),
       work,
       call: callJob<CronContext>,
     };
@@ -113,6 +121,7 @@ export class CronJobs {
         if (!stopping.aborted) logError(log, `${name} has stopped`, error);
       });
     });
+    void running.then(addStartedWork(core, { label: name, stop }));
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
 

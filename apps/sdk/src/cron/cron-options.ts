@@ -2,13 +2,38 @@ import type { CronSchedule } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import type { JobLog } from '../jobs/job-logger.js';
 import { warnOnce } from '../option-warnings.js';
+import type { RunPolicy } from './cron-definition.js';
 
 /** 24 days, which a timer can still hold. */
 export const MAX_TIMEOUT_MS: number = 24 * 24 * 60 * 60_000;
+const MAX_RETRY_ATTEMPTS = 1_000;
+const MAX_BACKOFF_MS = 24 * 60 * 60_000;
 
-export function readCatchUp(value: unknown = false): boolean {
-  if (typeof value === 'boolean') return value;
-  throw new InvalidArgumentError('catchUp must be true or false', { details: { field: 'catchUp' } });
+export function readPolicy(
+  call: string,
+  options: Partial<Record<'catchUp' | 'timeoutMs' | 'retry' | 'compactHistory', unknown>>,
+): RunPolicy {
+  const { catchUp = false, timeoutMs, retry } = options;
+  if (typeof catchUp !== 'boolean' && catchUp !== 'all')
+    throw new InvalidArgumentError("catchUp must be true or false, or 'all'", { details: { field: 'catchUp' } });
+  return {
+    catchUp: catchUp !== false,
+    runsAll: catchUp === 'all',
+    timeoutMs: readTimeoutMs(call, timeoutMs),
+    retry: readRetry(call, retry),
+    compactHistory: readFlag(call, 'compactHistory', options.compactHistory),
+  };
+}
+
+function readRetry(call: string, value: unknown = null): RunPolicy['retry'] {
+  if (value === null) return undefined;
+  const { attempts, backoffMs = 1_000, ...others } = Object(value);
+  const isCount = Number.isInteger(attempts) && attempts >= 1 && attempts <= MAX_RETRY_ATTEMPTS;
+  const isDelay = typeof backoffMs === 'number' && backoffMs >= 0 && backoffMs <= MAX_BACKOFF_MS;
+  // With other fields, it may belong to a program's own retries.
+  if (isCount && isDelay && Object.keys(others).length === 0) return { attempts, backoffMs };
+  warnOfValue(call, 'retry', '{ attempts, backoffMs }, with 1 to 1,000 attempts and a delay of up to 24 hours');
+  return undefined;
 }
 
 /** Programs for 0.5 may pass anything under the names of later options, so a wrong value is no error. */
@@ -16,12 +41,14 @@ function warnOfValue(call: string, field: string, wanted: string): void {
   warnOnce('LATCHKEY_UNKNOWN_OPTION', `${call}() ignores "${field}", which must be ${wanted}`);
 }
 
-export function readDisabled(call: string, value: unknown = null): boolean {
-  if (value !== null && typeof value !== 'boolean') warnOfValue(call, 'disabled', 'true or false');
+export const readDisabled = (call: string, value: unknown): boolean => readFlag(call, 'disabled', value);
+
+function readFlag(call: string, field: string, value: unknown = null): boolean {
+  if (value !== null && typeof value !== 'boolean') warnOfValue(call, field, 'true or false');
   return value === true;
 }
 
-export function readTimeoutMs(call: string, value: unknown = null): number | undefined {
+function readTimeoutMs(call: string, value: unknown = null): number | undefined {
   if (typeof value === 'number' && value >= 1 && value <= MAX_TIMEOUT_MS) return value;
   if (value !== null && value !== Infinity) warnOfValue(call, 'timeoutMs', 'milliseconds, from 1 ms to 24 days');
   return undefined;

@@ -1,6 +1,6 @@
-import type { CronReplicaRecord } from '@latchkey/contracts';
+import { MAX_VALUE_BYTES, type CronReplicaRecord } from '@latchkey/contracts';
 import { hasSchedule, type JobView } from '@latchkey/job-status';
-import { hasCode } from '../errors/latchkey-error.js';
+import { hasCode, InvalidArgumentError } from '../errors/latchkey-error.js';
 import { withdraw, withSession } from '../jobs/session-scope.js';
 import { childController } from '../jobs/waiting.js';
 import type { KeptLease } from '../session/kept-lease.js';
@@ -24,19 +24,33 @@ export class CronPresence {
   /** Aborts when the replica's record must be written again. */
   #shown = new AbortController();
 
-  constructor(private readonly store: FullStorage) {}
+  /** @throws InvalidArgumentError if no cluster could store the job, which would then have no status and no controls */
+  constructor(private readonly store: FullStorage) {
+    if (Buffer.byteLength(JSON.stringify(this.#record)) > MAX_VALUE_BYTES)
+      throw new InvalidArgumentError(
+        `the schedule of the job ${store.job.name} is too long: its record exceeds ${MAX_VALUE_BYTES / 1_024} KiB`,
+        { details: { field: 'expression' } },
+      );
+  }
+
+  get #record(): CronReplicaRecord {
+    const { schedules, catchUp, runsAll, compactHistory } = this.store.job;
+    return {
+      schedules,
+      instance: this.store.core.instance,
+      obeysControls: true,
+      catchUp,
+      ...(runsAll && { runsAll }),
+      ...(compactHistory && { compactHistory }),
+      ...(this.#stuckFireTimeMs !== null && { stuckFireTimeMs: this.#stuckFireTimeMs }),
+    };
+  }
 
   /** Stores this replica's schedules as the job's. With a lease, it shows the replica in the same transaction. */
   async define(nowMs: number, lease?: KeptLease): Promise<void> {
     const { store } = this;
-    const { schedules, catchUp } = store.job;
-    const record: CronReplicaRecord = {
-      schedules,
-      instance: store.core.instance,
-      obeysControls: true,
-      catchUp,
-      ...(this.#stuckFireTimeMs !== null && { stuckFireTimeMs: this.#stuckFireTimeMs }),
-    };
+    const { schedules } = store.job;
+    const record = this.#record;
     const own = lease ? [{ key: store.keys.replicas + lease.id, value: JSON.stringify(record), isLeased: true }] : [];
     for (;;) {
       const view = await store.readRecords();
@@ -83,6 +97,11 @@ export class CronPresence {
           while (store.mayRecord && !signal.aborted && (await core.config.sleeps.sleep(GRANT_CHECK_MS, signal)));
         });
       } catch (error) {
+        if (hasCode(error, 'TOO_LARGE'))
+          store.warnOnce(
+            'size',
+            `the schedule of ${store.job.name} is too long to store, so "latchkey jobs" cannot show or run it: ${error.message}`,
+          );
         // Any other refusal also stops the next fire time, which reports it.
         if (hasCode(error, 'PERMISSION_DENIED') && !store.job.catchUp) store.stopRecording(error);
         attempted();

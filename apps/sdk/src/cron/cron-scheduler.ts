@@ -82,7 +82,7 @@ export class CronScheduler {
     if (wasRunning && !catchUp) nextMs = schedule(nextMs);
     const firstMs = schedule(previousMs);
     const cause = wasRunning ? 'its previous run had not ended' : 'it was paused or waiting';
-    if (firstMs < nextMs)
+    if (firstMs < nextMs && !this.job.runsAll)
       this.host.log.warn(
         `${name} skips the fire times from ${timeOf(firstMs)} to ${timeOf(nowMs)} on this replica: ${cause}`,
       );
@@ -134,7 +134,7 @@ export class CronScheduler {
       return await turns.take({ firedMs: fireMs, fireTimeMs: fireMs, waitMs });
     } catch (error) {
       if (!hasCode(error, 'LOCK_WAIT_TIMEOUT')) throw error;
-      if ((await turns.unlessStopping(store.readClaim())).claimMs < fireMs)
+      if (!this.job.runsAll && (await turns.unlessStopping(store.readClaim())).claimMs < fireMs)
         this.host.log.warn(`${this.job.name} skips ${timeOf(fireMs)}: an earlier run still holds its lock`);
       return 'idle';
     }

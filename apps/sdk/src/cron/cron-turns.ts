@@ -8,8 +8,8 @@ import { MissedRuns, timeOf } from './missed-runs.js';
 
 const REST_MS = 1_000;
 
-/** `pending`: what was decided may still need a run. */
-export type Progress = 'idle' | 'ran' | 'pending';
+/** `pending`: what was decided may still need a run. `early`: its time has not come. */
+export type Progress = 'idle' | 'ran' | 'pending' | 'early';
 
 type Turn = { readonly firedMs: number | null; readonly fireTimeMs: number; readonly waitMs?: number };
 
@@ -53,6 +53,7 @@ export class CronTurns {
       const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs, service });
       this.claimedMs = Math.min(view.claimMs, firedMs ?? Infinity);
       this.#logRefusal(view, decision);
+      if (decision?.type === 'wait') return 'early';
       if (decision?.type !== 'start' || host.stopping.aborted) return 'idle';
       // A replica that would not run the method leaves it to the next in the queue.
       if (this.current !== null || job.isSkippedHere?.() === true) return 'pending';

@@ -2,6 +2,7 @@
 import type { CronRunRecord } from '@latchkey/contracts';
 import { defaultFireMs, hasSchedule, isFinished, latestFireMs, latestOrNext, scheduleOf } from '@latchkey/job-status';
 import { nextAttempt, wasDue, whyGivenUp, type Attempt, type JobView, type RunSlot } from '@latchkey/job-status';
+import { awaitingRetry, backlogOf, firstFireTimeIn } from '@latchkey/job-status';
 import type { CronDefinition } from './cron-definition.js';
 
 /** How long after its last start a requested run is resumed. A scheduled one is resumed until the next fire time. */
@@ -9,13 +10,18 @@ const RESUME_REQUEST_MS = 24 * 60 * 60_000;
 
 export type Start = Attempt & {
   readonly type: 'start';
-  readonly reason: 'due' | 'requested' | 'unfinished';
+  readonly reason: 'due' | 'requested' | 'unfinished' | 'retry';
   readonly fireTimeMs: number;
   readonly slot: RunSlot;
   readonly request: CronRunRecord['request'];
+  /** How many runs of this fire time have thrown and been retried. */
+  readonly failures?: number;
 };
 
-export type Decision = Start | { readonly type: 'giveUp'; readonly fireTimeMs: number; readonly why: string };
+export type Decision =
+  | Start
+  | { readonly type: 'giveUp'; readonly fireTimeMs: number; readonly why: string }
+  | { readonly type: 'wait'; readonly fireTimeMs: number; readonly untilMs: number };
 
 export type Moment = {
   readonly nowMs: number;
@@ -25,21 +31,25 @@ export type Moment = {
   readonly service: string | undefined;
 };
 
-type Job = Pick<CronDefinition, 'schedule' | 'catchUp'>;
+type Job = Pick<CronDefinition, 'schedule' | 'catchUp' | 'runsAll' | 'retry'>;
 
 const FIRST = { type: 'start', attempt: 1, lostLocks: 0 } as const;
 
 /**
  * Returns null if there is nothing to do. The result holds for the holder of the job's lock, to whom a run without an
- * outcome is over. Without the lock, any other result means that the replica should queue for it.
+ * outcome is over. Without the lock, any result but `wait` means that the replica should queue for it.
  */
 export function decide(view: JobView, job: Job, moment: Moment): Decision | null {
   const asked = moment.firedMs === null ? requested(view, job, moment.nowMs) : null;
   if (asked !== null || view.pause !== null) return asked;
-  const next = scheduled(view, job, moment);
+  const next = job.runsAll
+    ? oldest(view, job, moment)
+    : (scheduled(view, job, moment) ?? retried(view, job, moment.nowMs));
   // A request that waits for the same unfinished fire time would otherwise repeat it after its success.
   const waiting =
-    view.request && next?.type === 'start' && next.reason === 'unfinished' ? requested(view, job, moment.nowMs) : null;
+    view.request && next?.type === 'start' && (next.reason !== 'due' || job.runsAll)
+      ? requested(view, job, moment.nowMs)
+      : null;
   return waiting?.fireTimeMs === next?.fireTimeMs ? waiting : next;
 }
 
@@ -47,8 +57,34 @@ function scheduled(view: JobView, job: Job, moment: Moment): Decision | null {
   const { run, claimMs } = view;
   const dueMs = moment.firedMs ?? (job.catchUp ? latestDueMs(view, job, moment.nowMs) : -Infinity);
   if (job.catchUp && run?.fireTimeMs === dueMs && claimMs <= dueMs) return repeated(view, 'run');
-  if (claimMs < dueMs) return { ...FIRST, reason: 'due', fireTimeMs: dueMs, slot: 'run', request: undefined };
+  if (claimMs < dueMs) return due(dueMs);
   return job.catchUp && isOrphaned(view, moment) ? repeated(view, 'run') : null;
+}
+
+const due = (fireTimeMs: number): Start => ({ ...FIRST, reason: 'due', fireTimeMs, slot: 'run', request: undefined });
+
+/** With `catchUp: 'all'`, a fire time comes to its end, retries included, before the next one starts. */
+function oldest(view: JobView, job: Job, moment: Moment): Decision | null {
+  const { run, claimMs } = view;
+  const nowMs = Math.max(moment.nowMs, moment.firedMs ?? 0);
+  const isResumable = run?.fireTimeMs === claimMs && run.catchUp !== false;
+  const current = retried(view, job, nowMs) ?? (isResumable ? repeated(view, 'run') : null);
+  if (current !== null && current.type !== 'giveUp') return current;
+  const [dueMs = moment.firedMs ?? -Infinity] = backlogOf(view, nowMs);
+  if (dueMs > claimMs) return due(dueMs);
+  // No timer announces the period that a change of the schedule would drop.
+  const untilMs = firstFireTimeIn(view, { afterMs: claimMs, untilMs: job.schedule(nowMs) - 1 });
+  return untilMs > nowMs && untilMs < Infinity ? { type: 'wait', fireTimeMs: untilMs, untilMs } : current;
+}
+
+/** The replica's own option decides, so a deploy that lowers or removes it takes effect at once. */
+function retried(view: JobView, job: Job, nowMs: number): Decision | null {
+  const run = awaitingRetry(view);
+  const { attempt: failures = 0, atMs: untilMs = 0 } = run?.retry ?? {};
+  if (run === null || failures >= (job.retry?.attempts ?? 0)) return null;
+  if (!job.runsAll && job.schedule(untilMs) <= nowMs) return null;
+  if (nowMs < untilMs) return { type: 'wait', fireTimeMs: run.fireTimeMs, untilMs };
+  return { ...due(run.fireTimeMs), ...nextAttempt(view, run), reason: 'retry', failures };
 }
 
 /** A request, or the rest of a requested run. Neither waits for a pause to end. */
@@ -57,8 +93,8 @@ function requested(view: JobView, job: Job, nowMs: number): Start | null {
     const { fireTimeMs: givenMs, ...request } = view.request;
     const fireTimeMs = givenMs ?? defaultFireMs(view, nowMs) ?? nowMs - (nowMs % 1_000);
     // Claiming any other time could skip a fire time that is about to start.
-    const isLatest = fireTimeMs > view.claimMs && fireTimeMs === latestFireMs(view, nowMs);
-    const slot = isLatest || fireTimeMs === view.claimMs ? 'run' : 'extra';
+    const nextMs = job.runsAll ? backlogOf(view, nowMs)[0] : latestFireMs(view, nowMs);
+    const slot = (fireTimeMs > view.claimMs && fireTimeMs === nextMs) || fireTimeMs === view.claimMs ? 'run' : 'extra';
     return { ...FIRST, reason: 'requested', fireTimeMs, slot, request };
   }
   for (const slot of ['run', 'extra'] as const) {
@@ -101,5 +137,13 @@ function repeated(view: JobView, slot: RunSlot): Decision | null {
   const attempt = nextAttempt(view, run);
   const why = whyGivenUp(attempt);
   if (why !== null) return { type: 'giveUp', fireTimeMs, why };
-  return { type: 'start', reason: 'unfinished', fireTimeMs, slot, request, ...attempt };
+  return {
+    type: 'start',
+    reason: 'unfinished',
+    fireTimeMs,
+    slot,
+    request,
+    ...attempt,
+    failures: (run.retry?.attempt ?? 1) - 1,
+  };
 }

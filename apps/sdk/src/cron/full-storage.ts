@@ -54,6 +54,8 @@ export class FullStorage implements JobStorage {
     this.mayRecord = false;
     addGrantCommands(refusal, [{ kind: 'job', name }]);
     this.warnOnce('grant', `"latchkey jobs" will show only the last fire time of ${name}: ${refusal.message}`);
+    if (this.job.retry)
+      this.warnOnce('retry', `${name} is not retried until its role has the keys ${this.keys.records}`);
   }
 
   async read(unlessClaimedMs: number | null = null): Promise<JobView> {
@@ -96,7 +98,8 @@ export class FullStorage implements JobStorage {
     try {
       return await new RunRecord(this, entry, view, start).begin();
     } catch (error) {
-      if (this.job.catchUp || start.request || !hasCode(error, 'PERMISSION_DENIED', 'QUOTA_EXCEEDED')) throw error;
+      if (this.job.catchUp || start.reason !== 'due' || !hasCode(error, 'PERMISSION_DENIED', 'QUOTA_EXCEEDED'))
+        throw error;
       const run = await this.claims.begin(view, start);
       if (error.code === 'PERMISSION_DENIED') this.stopRecording(error);
       return run;
@@ -116,6 +119,8 @@ export class FullStorage implements JobStorage {
       const optional: readonly string[] = [this.keys.history, this.keys.summary];
       const present = optional.filter((each) => change.writes.some(({ key }) => key === each));
       if (present.length === 0 || !hasCode(error, 'QUOTA_EXCEEDED', 'TOO_LARGE')) throw error;
+      // Such a start would overwrite the only record of a failure. Its fire time waits in the backlog instead.
+      if (this.job.runsAll && conditions && error.code === 'QUOTA_EXCEEDED') throw error;
       this.warnOnce(error.code, `the history of ${this.job.name} may lack entries: ${error.message}`);
       // At the quota both wait, so that a later writer enters the run in both.
       const dropped = error.code === 'TOO_LARGE' ? present.slice(0, 1) : present;

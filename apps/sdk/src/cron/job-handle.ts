@@ -1,14 +1,16 @@
 import { isJob, pauseJob, readJobHistory, readJobStatus, readJobView } from '@latchkey/job-status';
-import { removeJob, resumeJob, runJob } from '@latchkey/job-status';
+import { dismissJob, removeJob, resumeJob, runJob } from '@latchkey/job-status';
 import type { ControlOptions, JobControlResult, JobEvent, JobRun, JobSource } from '@latchkey/job-status';
-import type { JobStatus, RunJobOptions } from '@latchkey/job-status';
+import type { DismissOptions, JobStatus, RunJobOptions } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { withControlStore } from '../jobs/sdk-control-store.js';
+import { kindOf } from '../kv/exact-json.js';
 import { CHECKED_LATER, FUNCTION, optionCheck, SIGNAL, warningOnly } from '../option-checks.js';
 
 const WHO = { author: CHECKED_LATER, comment: CHECKED_LATER };
 const checkControl = optionCheck<ControlOptions>('job', WHO);
+const checkDismiss = optionCheck<DismissOptions>('dismiss', { ...WHO, fireTime: CHECKED_LATER }, 'refused');
 const checkRun = optionCheck<RunJobOptions>('run', {
   ...WHO,
   fireTime: CHECKED_LATER,
@@ -60,10 +62,24 @@ export class JobHandle {
     return withControlStore(this.core, (store) => pauseJob(store, this.name, options));
   }
 
-  /** Ends a pause. With `catchUp`, the latest skipped fire time then runs. */
+  /** Ends a pause. With `catchUp`, the latest skipped fire time then runs, and with `'all'` each of them. */
   resume(options: ControlOptions = {}): Promise<JobControlResult> {
     checkControl(options);
     return withControlStore(this.core, (store) => resumeJob(store, this.name, options));
+  }
+
+  /**
+   * With `catchUp: 'all'`, takes a failed or missed fire time off the job's problems without running it.
+   * @throws LatchkeyError with the code `CONFLICT` if there is none
+   */
+  dismiss(options: DismissOptions = {}): Promise<void> {
+    checkDismiss(options);
+    // A Date in place of the options, or a misspelt one, must not dismiss every fire time.
+    if (kindOf(options) !== 'Object' || Object.keys(options).some((key) => key !== 'fireTime' && !(key in WHO)))
+      throw new InvalidArgumentError('dismiss() takes an object { fireTime, author, comment }', {
+        details: { field: 'options' },
+      });
+    return withControlStore(this.core, (store) => dismissJob(store, this.name, options));
   }
 
   /**

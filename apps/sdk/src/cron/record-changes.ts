@@ -1,5 +1,5 @@
 // What a replica writes when a run starts or ends, and when it brings a schedule. Pure, like the decision.
-import { isSameSchedule } from '@latchkey/contracts';
+import { isSameSchedule, MAX_VALUE_BYTES } from '@latchkey/contracts';
 import type { CronJobRecord, CronRunRecord, CronSchedule } from '@latchkey/contracts';
 import { hasSchedule, Ledger, MISSED_AFTER_MS, revisionsOf, runOf, viewOf } from '@latchkey/job-status';
 import type { JobView, KeyChange, KeyWrite, RunSlot } from '@latchkey/job-status';
@@ -9,6 +9,7 @@ import { timeOf } from './missed-runs.js';
 const MAX_FORMER_SCHEDULES = 8;
 /** How many other fire times keep their checkpoints, so that a failed night can be rerun after the weekend. */
 const MAX_OLD_CHECKPOINTS = 4;
+const MAX_OWED_CHECKPOINTS = 30;
 /**
  * Padding that reserves room for a run's outcome, because a cluster at its quota accepts only a value that does not
  * grow.
@@ -34,13 +35,14 @@ export function startChange(view: JobView, start: Start, record: CronRunRecord):
   const replaced = view[slot];
   if (replaced?.outcome === 'running' && replaced.fencingToken === releasedToken)
     ledger.add({ kind: 'run', ...replaced });
-  ledger.addStart(fireTimeMs, slot, record.startedAtMs);
+  ledger.addStart(record, slot);
   const own = checkpointKey(view, fireTimeMs);
+  const kept = ledger.summary.owed ? MAX_OWED_CHECKPOINTS : MAX_OLD_CHECKPOINTS;
   // A rerun has more room, so that it does not displace the night that is to be rerun next.
   const stale = [...records.values()]
     .filter(({ key }) => key.startsWith(keys.checkpoints) && key !== own)
     .sort((one, other) => other.modRevision - one.modRevision)
-    .slice(start.request ? 2 * MAX_OLD_CHECKPOINTS : MAX_OLD_CHECKPOINTS)
+    .slice(start.request ? kept + MAX_OLD_CHECKPOINTS : kept)
     .map(({ key }) => key);
   if (records.has(own) && !resumesCheckpoint(view, start)) stale.push(own);
   const taken = reason === 'requested' ? [keys.request] : [];
@@ -76,7 +78,8 @@ export function endChange(view: JobView, slot: RunSlot, record: CronRunRecord): 
   if (outcome === 'succeeded') own.push({ key: checkpointKey(view, fireTimeMs), value: null });
   return {
     ifRevisions: revisionsOf(view, [keys[slot], keys.summary, keys.history]),
-    writes: [...(isCurrent ? own : []), ...ledger.writes],
+    // Every reader finds a routine success in its slot, and the next start enters it.
+    writes: [...(isCurrent ? own : []), ...(isCurrent && ledger.isRoutine ? [] : ledger.writes)],
   };
 }
 
@@ -101,7 +104,9 @@ export function scheduleChange(view: JobView, schedules: readonly CronSchedule[]
   const former = known
     .filter((each) => !hasSchedule(current, each))
     .map((each) => ({ ...each, untilMs: each.untilMs ?? nowMs }));
-  const record: CronJobRecord = { schedules: [...current, ...former.slice(0, MAX_FORMER_SCHEDULES)] };
+  const record = { schedules: [...current, ...former.slice(0, MAX_FORMER_SCHEDULES)] } satisfies CronJobRecord;
+  while (record.schedules.length > current.length && Buffer.byteLength(JSON.stringify(record)) > MAX_VALUE_BYTES)
+    record.schedules.pop();
   const value = JSON.stringify(record);
   if (value === records.get(keys.job)?.value) return null;
   // The new record may no longer tell what the old schedules have missed.

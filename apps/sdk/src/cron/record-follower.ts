@@ -1,4 +1,5 @@
 import { hasSchedule, type JobView } from '@latchkey/job-status';
+import { sleepUntil } from '../jobs/job-clock.js';
 import { childController, whenAborted } from '../jobs/waiting.js';
 import type { CronDefinition } from './cron-definition.js';
 import type { CronPresence } from './cron-presence.js';
@@ -9,7 +10,7 @@ import { RecordWatches, type RecordListener } from './record-watches.js';
 
 const RETRY_DELAY_MS = 1_000;
 
-/** Starts the runs that no timer of this replica announces: requested ones, and with `catchUp` late and unfinished ones. */
+/** Starts the runs that no timer of this replica announces: requested ones, retries, and with `catchUp` late and unfinished ones. */
 export class RecordFollower {
   /** As last read. */
   isPaused = false;
@@ -61,18 +62,20 @@ export class RecordFollower {
     if (mayRecord === (this.#watch !== null)) return;
     this.#watch?.abort();
     this.#watch = mayRecord ? childController(signal) : null;
-    if (this.#watch !== null) void RecordWatches.of(core).follow(job.name, this.#changed, this.#watch.signal);
+    if (this.#watch !== null)
+      void RecordWatches.of(core).follow(job.name, followsRuns(job), this.#changed, this.#watch.signal);
   }
 
   readonly #changed: RecordListener = (change) => {
     if (change === null) return this.wake();
-    const { job, pause, request, replicas } = this.store.keys;
+    const { job, pause, request, run, replicas } = this.store.keys;
     const { key, isDeleted } = change;
     if (key === request && !isDeleted) this.turns.current?.run.send('wanted');
     if (key === job) this.#isMixed = true;
     const hasLeft = this.#isMixed && isDeleted && key.startsWith(replicas);
     if (hasLeft && this.#isInStep) void this.#repairMeanwhile();
     if (hasLeft || key === request || key === pause || key === job) this.wake();
+    if (key === run && followsRuns(this.store.job)) this.wake();
   };
 
   /** A step can last as long as a run, and the service may die before the next one. */
@@ -100,6 +103,11 @@ export class RecordFollower {
       const isFirst = job.catchUp && turns.claimedMs === null && view.claimMs > -Infinity && !this.isPaused;
       return isFirst ? turns.take({ firedMs: null, fireTimeMs: view.claimMs }) : 'idle';
     }
+    if (decision.type === 'wait') {
+      const woken = this.#woken;
+      void sleepUntil(host.clock, decision.untilMs, woken.signal).then(() => woken.abort());
+      return 'idle';
+    }
     // A restored backup must not make a replica start again what it has seen claimed.
     if (decision.type === 'start' && decision.reason === 'due' && decision.fireTimeMs === turns.claimedMs)
       return 'idle';
@@ -109,6 +117,9 @@ export class RecordFollower {
     return turns.take({ firedMs: null, fireTimeMs: decision.fireTimeMs });
   }
 }
+
+/** Whether the end of a run on another replica can make work for this one. */
+const followsRuns = ({ retry, runsAll }: CronDefinition): boolean => retry !== undefined || runsAll === true;
 
 const hasOtherSchedules = ({ schedules, known }: JobView, job: CronDefinition): boolean =>
   [...schedules, ...known.filter(({ untilMs }) => untilMs === null)].some((each) => !hasSchedule(job.schedules, each));

@@ -31,12 +31,12 @@ export class RecordWatches {
   }
 
   /** Calls the listener until the signal aborts. Never rejects. */
-  async follow(name: string, listener: RecordListener, signal: AbortSignal): Promise<void> {
+  async follow(name: string, withRuns: boolean, listener: RecordListener, signal: AbortSignal): Promise<void> {
     const { job, run, records } = new CronKeys(name);
     const isOwn = this.#ownCount < MAX_OWN_WATCHES;
     this.#ownCount += Number(isOwn);
-    // The keys that each run writes sort outside this range.
-    let feed = isOwn ? this.#open({ from: job, to: run }) : null;
+    // The keys that each run writes sort from `run` on, or before `job`.
+    let feed = isOwn ? this.#open({ from: job, to: withRuns ? `${run}!` : run }) : null;
     while (feed === null || feed.life.signal.aborted) {
       if (this.core.closing.aborted) return;
       feed = await (this.#lastSearch = this.#lastSearch.then(() => this.#sharedFor(records)));

@@ -16,6 +16,7 @@ import { givenUp, MAX_INTERRUPTIONS, streakOf, TOO_MANY_INTERRUPTIONS } from './
 import type { StoredRun } from './job-ports.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites, checkpointKey, endChange, resumesCheckpoint, startChange } from './record-changes.js';
+import { withRetry } from './retries.js';
 
 const RETRY_DELAY_MS = 1_000;
 
@@ -56,7 +57,7 @@ export class RunRecord implements StoredRun {
     private readonly start: Start,
   ) {
     const { host, job, core } = store;
-    const { fireTimeMs, attempt, lostLocks, request } = start;
+    const { fireTimeMs, attempt, lostLocks, request, failures = 0 } = start;
     this.#record = {
       fireTimeMs,
       attempt,
@@ -67,6 +68,9 @@ export class RunRecord implements StoredRun {
       error: null,
       instance: core.instance,
       catchUp: job.catchUp,
+      ...(job.runsAll && { runsAll: true }),
+      // The caller of a requested run waits for its outcome, and decides what comes next.
+      ...(job.retry && !request && { retry: { attempt: failures + 1, attempts: job.retry.attempts } }),
       ...(job.timeoutMs !== undefined && { timeoutMs: job.timeoutMs }),
       ...(lostLocks > 0 && { lostLocks }),
       ...(request && { request }),
@@ -115,7 +119,7 @@ export class RunRecord implements StoredRun {
   save(checkpoint: unknown, signal: AbortSignal): Promise<void> {
     const { job, core } = this.store;
     const warning = `${job.name} saves checkpoints, but without catchUp only "latchkey jobs --run" resumes a run`;
-    if (!job.catchUp) this.store.warnOnce('save', warning);
+    if (!job.catchUp && !job.retry) this.store.warnOnce('save', warning);
     this.#writer ??= new CheckpointWriter(throughOutages(core, signal));
     const saving = this.#writer.save(this.hold, checkpointKey(this.view, this.start.fireTimeMs), checkpoint);
     this.saves = Promise.allSettled([this.saves, saving]).then(() => undefined);
@@ -148,7 +152,9 @@ export class RunRecord implements StoredRun {
 
   end(end: RunEnd, error: unknown): Promise<void> {
     this.hold.signal.removeEventListener('abort', this.#noteRelease);
-    return this.#store(this.#ended(end, error), this.view);
+    const { run, line } = withRetry(this.#ended(end, error), this.store.job);
+    if (line !== undefined) this.store.host.log.warn(line);
+    return this.#store(run, this.view);
   }
 
   #ended(end: RunEnd, error: unknown): CronRunRecord {

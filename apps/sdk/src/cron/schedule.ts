@@ -1,5 +1,5 @@
-import { CRONER_OPTIONS } from '@latchkey/contracts';
-import type { Schedule } from '@latchkey/job-status';
+import { CRONER_OPTIONS, MAX_VALUE_BYTES } from '@latchkey/contracts';
+import { parseInterval, type Schedule } from '@latchkey/job-status';
 import { Cron } from 'croner';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { kindOf } from '../kv/exact-json.js';
@@ -10,14 +10,21 @@ export function parseSchedule(
   timezone: string,
   subject: string = `the schedule '${expression}'`,
 ): Schedule {
+  // The cluster could not store it. The subject may quote all of it.
+  if (typeof expression === 'string' && Buffer.byteLength(expression) > MAX_VALUE_BYTES)
+    throw new InvalidArgumentError(`${subject.slice(0, 100)} is longer than ${MAX_VALUE_BYTES / 1_024} KiB`, {
+      details: { field: 'expression' },
+    });
   try {
     // croner also takes a Date, for a single run.
     if (!['String', 'Date'].includes(kindOf(expression)) || expression === '')
       throw new Error(`it is ${expression === '' ? 'empty' : expression}, not a cron expression`);
-    const cron = new Cron(expression, { ...CRONER_OPTIONS, timezone });
+    const interval = parseInterval(expression);
+    // An interval ignores the zone, but a wrong one is still a mistake.
+    const cron = new Cron(interval ? '@daily' : expression, { ...CRONER_OPTIONS, timezone });
     // The library checks the time zone only when it computes a date.
     if (cron.nextRun(new Date(0)) === null) throw new Error('it never fires');
-    return (afterMs) => cron.nextRun(new Date(afterMs))?.getTime() ?? Infinity;
+    return interval ?? ((afterMs) => cron.nextRun(new Date(afterMs))?.getTime() ?? Infinity);
   } catch (cause) {
     throw new InvalidArgumentError(`${subject} in time zone ${timezone} is invalid: ${String(cause)}`, { cause });
   }

@@ -9,7 +9,7 @@ export { CurrentLock, currentLock, type HeldLock } from './locks/current-lock.js
 export { Locked, WithLock, type LockedOptions, type WithLockOptions } from './locks/locked.decorator.js';
 export { LeaderOnly, type LeaderOnlyOptions } from './leader/leader-only.decorator.js';
 export type { LeaderContext } from './leader/campaign.js';
-export { CronOnce, type CronOnceOptions } from './cron/cron-once.decorator.js';
+export { CronOnce, type CronOnceCallOptions, type CronOnceOptions } from './cron/cron-once.decorator.js';
 export type { CronContext } from '../cron/cron-definition.js';
 export { Partitioned, type PartitionedOptions } from './partitions/partitioned.decorator.js';
 export type { PartitionContext } from '../partitions/partition-context.js';

@@ -17,6 +17,11 @@ export type LatchkeyModuleOptions = ConnectOptions & {
   readonly shutdownTimeoutMs?: number;
   /** False: this process takes locks and reads settings, but joins no election or partition group, runs no cron job and takes no part in roll-outs. */
   readonly runJobs?: boolean;
+  /**
+   * What shutdown does, before the first `onModuleDestroy`, about jobs and partitions that providers have started through
+   * the client. `stop`, the default, stops them and waits up to 2 s. `wait` waits up to half of `shutdownTimeoutMs`.
+   */
+  readonly clientJobsAtShutdown?: 'stop' | 'wait' | 'ignore';
 };
 
 export interface LatchkeyOptionsFactory {
@@ -43,11 +48,16 @@ export const uniqueModuleProvider = (): Provider => ({ provide: 'LATCHKEY_MODULE
 export function connectOptionsOf({
   shutdownTimeoutMs = 0,
   runJobs = true,
+  clientJobsAtShutdown = 'stop',
   ...options
 }: LatchkeyModuleOptions): ConnectOptions {
   // The text of an environment variable would count as true.
   if (typeof runJobs !== 'boolean')
     throw new InvalidArgumentError('runJobs must be true or false', { details: { field: 'runJobs' } });
+  if (!['stop', 'wait', 'ignore'].includes(clientJobsAtShutdown))
+    throw new InvalidArgumentError("clientJobsAtShutdown must be 'stop', 'wait' or 'ignore'", {
+      details: { field: 'clientJobsAtShutdown' },
+    });
   if (!Number.isInteger(shutdownTimeoutMs) || shutdownTimeoutMs < 0 || shutdownTimeoutMs > MAX_SHUTDOWN_TIMEOUT_MS)
     throw new InvalidArgumentError(
       `shutdownTimeoutMs must be whole milliseconds from 0 to ${MAX_SHUTDOWN_TIMEOUT_MS}`,

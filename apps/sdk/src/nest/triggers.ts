@@ -1,3 +1,4 @@
+import type { RunPolicy } from '../cron/cron-definition.js';
 import { Inject } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import type { PartitionOptions } from '../partitions/partition-options.js';
@@ -40,8 +41,7 @@ export type CronTrigger = {
   readonly declaredAs: string;
   readonly expressionOf: (provider: object) => string;
   readonly timeZone: string;
-  readonly catchUp: boolean;
-  readonly timeoutMs: number | undefined;
+  readonly policy: RunPolicy;
   readonly isDisabled: () => boolean;
 };
 

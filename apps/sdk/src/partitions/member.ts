@@ -62,6 +62,8 @@ export class Member {
   readonly #work = new RunningWork();
   readonly #recordChanged = new Wakeup();
   readonly #probation: Probation;
+  /** Called when it has left. */
+  onLeft: () => void = () => undefined;
   #life: AbortController | null = null;
   #candidacy: AbortController | null = null;
   #lease: KeptLease | null = null;
@@ -165,6 +167,7 @@ export class Member {
         prefixes.map((prefix) => prefix + lease.id),
       );
     MEMBERS.get(core)?.delete(keys.group);
+    this.onLeft();
   }
 
   /** Takes part in the group under one session. With each new session it is a new member, without partitions. */

@@ -1,6 +1,7 @@
 import type { TestCluster, TestClusterOptions } from '@latchkey/testing';
 import { onTestFinished, vi } from 'vitest';
-import type { CronContext, CronJob, CronOptions, JobHandle, Latchkey } from '../index.js';
+import type { CronCallOptions } from '../cron/cron-job.js';
+import type { CronContext, CronJob, JobHandle, Latchkey } from '../index.js';
 import { startVirtualCluster } from './virtual-cluster.js';
 
 type Replica = { readonly client: Latchkey; readonly job: CronJob };
@@ -41,7 +42,7 @@ export class CronFleet {
     return this.calls.map(({ fireTime }) => textOf(fireTime.getTime()));
   }
 
-  async add(options: CronOptions = { catchUp: true }, schedule: string = '0 3 * * *'): Promise<Replica> {
+  async add(options: CronCallOptions = { catchUp: true }, schedule: string = '0 3 * * *'): Promise<Replica> {
     const client = await this.cluster.connect();
     const log = (line: string): number => this.logged.push(line);
     const work = (context: CronContext): Promise<void> =>

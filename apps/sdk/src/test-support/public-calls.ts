@@ -43,7 +43,8 @@ export const numberAsKey: Evident = (place, value) => place === 0 && Number.isFi
 export const optionalKey: Evident = (place, value) => place === 0 && (value === undefined || Number.isFinite(value));
 const optionalFirst: Evident = (place, value) => place === 0 && value === undefined;
 /** Null turns these options of a job off. */
-export const nullAsOff: Evident = (place, value) => value === null && (place === 'timeoutMs' || place === 'disabled');
+export const nullAsOff: Evident = (place, value) =>
+  value === null && ['timeoutMs', 'disabled', 'retry', 'compactHistory'].includes(String(place));
 export const namesFunction: Evident = (place, value) => place === 'names' && typeof value === 'function';
 
 export const FILE: string = join(tmpdir(), `latchkey-${crypto.randomUUID()}.json`);
@@ -71,7 +72,8 @@ export const PARTITIONS = {
   refreshMs: 100,
   workingAfterMs: 1_000,
 };
-export const CRON = { timeZone: 'UTC', catchUp: true, timeoutMs: 1_000, disabled: false };
+const RUNS = { catchUp: true, timeoutMs: 1_000, retry: { attempts: 2 }, compactHistory: true };
+export const CRON = { ...RUNS, timeZone: 'UTC', disabled: false };
 export const LIVE = {
   reveal: true,
   signal,
@@ -351,14 +353,20 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     { progress: first },
   ),
   JobHandle: subject(
-    async (client) => {
-      const job = await client.cron(unique(), SCHEDULE, work, { logger });
+    async (client, _cluster, method) => {
+      const fails = method === 'dismiss';
+      const job = await client.cron(unique(), SCHEDULE, () => fails && Promise.reject(new Error('no bank')), {
+        logger,
+        catchUp: fails && 'all',
+      });
+      if (fails) await client.job(job.name).run({ fireTime: new Date(1_000) });
       return client.job(job.name);
     },
     {
       run: { args: [{}], options: { ...WHO, fireTime: new Date(1_000), signal, onProgress: work } },
       pause: { args: [{}], options: WHO },
       resume: { args: [{}], options: WHO },
+      dismiss: { args: [{}], options: { ...WHO, fireTime: new Date(1_000) } },
       remove: { args: [{}], options: WHO },
     },
   ),

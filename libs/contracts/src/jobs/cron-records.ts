@@ -28,6 +28,10 @@ export type CronReplicaRecord = {
   /** Whether it follows the keys `pause` and `request`. This and `catchUp` are absent before 0.6. */
   readonly obeysControls?: boolean;
   readonly catchUp?: boolean;
+  /** It has `catchUp: 'all'`. */
+  readonly runsAll?: boolean;
+  /** Its option. While every replica has it, the latest successes may wait in the summary. */
+  readonly compactHistory?: boolean;
   /** The fire time of a run that has lost its lock but has not returned. The replica starts no scheduled run meanwhile. */
   readonly stuckFireTimeMs?: number;
 };
@@ -55,6 +59,10 @@ export type CronRunRecord = {
   readonly instance: InstanceInfo | null;
   /** The option of the replica that ran it. Absent before 0.6. */
   readonly catchUp?: boolean;
+  /** That option was `'all'`. */
+  readonly runsAll?: boolean;
+  /** With the option `retry`: which of how many attempts this is, and after a failure when the next is due, if there is one. */
+  readonly retry?: { readonly attempt: number; readonly attempts: number; readonly atMs?: number };
   readonly timeoutMs?: number;
   /** A run that has timed out is stored as `failed`, which keeps a replica of 0.5 from repeating it. */
   readonly timedOutAtMs?: number;

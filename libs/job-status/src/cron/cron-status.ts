@@ -1,15 +1,15 @@
 import { STALLED_LABEL, type InstanceInfo } from '@latchkey/contracts';
 import { codeOf } from '../control-store.js';
 import { rangeOf, readAll, type KeyRecord, type RangeReader } from '../key-reader.js';
-import { factsOf, type JobFacts, type Observed } from './job-facts.js';
+import { factsOf, openOf, type JobFacts, type Observed } from './job-facts.js';
 import { problemsOf, type JobProblem } from './job-problems.js';
 import { isJob, jobOf, readLiveness, viewOf, type JobView } from './job-view.js';
 import { Ledger } from './ledger.js';
 
 export type JobStatus = JobFacts & {
-  /** The most pressing of the facts. A job that is `running` or `paused` can still have problems from earlier runs. */
+  /** The most pressing of the facts. A job that is `running` or `paused` can still have problems from earlier runs. One that is `retrying` counts as `running`. */
   readonly state: JobProblem['kind'] | 'ok' | 'running' | 'paused' | 'unknown';
-  /** What needs a person, the most pressing first. A failure or miss stays until that or a later fire time succeeds. */
+  /** What needs a person, the most pressing first. A failure or miss stays until that or a later fire time succeeds, unless it is in `unresolved`. */
   readonly problems: readonly JobProblem[];
   /** Whether there is a problem. */
   readonly needsAttention: boolean;
@@ -69,17 +69,22 @@ async function readStall({ inspectLock }: JobSource, lock: string): Promise<numb
 export function statusOf(view: JobView, observed: Observed): JobStatus {
   const ledger = new Ledger(view, observed.isAlive);
   const job = factsOf(view, ledger, observed);
-  const problems = problemsOf(job, view, ledger.summary, observed.nowMs);
+  const problems = problemsOf(job, view, openOf(job, view, ledger.summary), observed.nowMs);
   return { ...job, state: stateOf(job, problems[0]?.kind), problems, needsAttention: problems.length > 0 };
 }
 
-function stateOf({ lastRun, paused, missedSinceMs }: JobFacts, worst?: JobProblem['kind']): JobStatus['state'] {
+function stateOf(
+  { lastRun, paused, missedSinceMs, retrying, unresolved }: JobFacts,
+  worst?: JobProblem['kind'],
+): JobStatus['state'] {
   if (worst === 'stalled' || worst === 'stuck' || worst === 'overdue' || worst === 'blocked') return worst;
   const outcome = lastRun?.outcome ?? 'succeeded';
   if (outcome === 'running') return outcome;
   if (paused !== null) return 'paused';
   if (missedSinceMs !== null) return 'missed';
+  // Programs switch over the states, so a retry has none of its own.
+  if (retrying) return worst ?? 'running';
   if (outcome === 'unrecorded') return worst ?? 'unknown';
-  if (outcome === 'succeeded' || worst === undefined) return worst ?? 'ok';
+  if (outcome === 'succeeded' || worst === undefined || unresolved) return worst ?? 'ok';
   return outcome === 'timedOut' ? 'failed' : outcome;
 }

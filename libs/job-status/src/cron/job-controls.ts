@@ -1,12 +1,14 @@
-// Pause, resume, history and removal. The SDK, the CLI and the dashboard all call these.
+// Pause, resume, dismissal, history and removal. The SDK, the CLI and the dashboard all call these.
 import { ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
 import type { KeyWrite } from '../control-store.js';
-import { isFinished } from './outcomes.js';
+import { isFinished, runOf } from './outcomes.js';
 import { latestFireMs, MISSED_AFTER_MS } from './fire-times.js';
 import type { JobEvent, JobRun } from './job-events.js';
+import { factsOf, isWorkingOff } from './job-facts.js';
 import { whoIgnoresControls } from './job-problems.js';
 import { isJob, readJobView, readLiveness, revisionsOf, type IsAlive, type JobView } from './job-view.js';
 import { Ledger } from './ledger.js';
+import { backlogOf, covers, onlyAt, runsAll, spanOf } from './owed-times.js';
 import { timeText } from './schedules.js';
 
 const MAX_TRIES = 10;
@@ -87,9 +89,51 @@ export async function resumeJob(store: ControlStore, name: string, options: Cont
   const latestMs = latestFireMs(view, by.atMs);
   const isBehind = latestMs > claimMs || (run !== null && !isFinished(run) && running.length === 0);
   const warnings = replicas.length === 0 ? [`no replica schedules ${name}, so it does not run yet`] : [];
-  if (pause !== null && isBehind && replicas.some(({ catchUp }) => catchUp))
+  const backlog = pause !== null && runsAll(view) ? backlogOf(view, by.atMs) : [];
+  if (backlog.length > 1)
+    warnings.push(
+      `${name} has catchUp 'all', so it now runs ${backlog.length} fire times, from ${timeText(Number(backlog[0]))}`,
+    );
+  else if (pause !== null && isBehind && replicas.some(({ catchUp }) => catchUp))
     warnings.push(`${name} has catchUp, so it may now run for ${timeText(latestMs)}`);
   return { changed: pause !== null, isObeyed: true, warnings };
+}
+
+export function readFireTime(fireTime: Date | undefined, nowMs: number): number | null {
+  if (fireTime === undefined) return null;
+  const ms = typeof fireTime?.getTime === 'function' ? fireTime.getTime() : Number.NaN;
+  if (!(ms >= 0)) throw new ControlError('INVALID_ARGUMENT', 'the fire time must be a valid Date from 1970 on');
+  if (ms > nowMs) throw new ControlError('INVALID_ARGUMENT', `the fire time ${timeText(ms)} is in the future`);
+  return ms;
+}
+
+export type DismissOptions = ControlOptions & {
+  /** Default: all that are unresolved. */
+  readonly fireTime?: Date | undefined;
+};
+
+/** Takes fire times of a job with `catchUp: 'all'` off its problems, without running them. */
+export async function dismissJob(store: ControlStore, name: string, options: DismissOptions): Promise<void> {
+  const by = requesterOf(store, options);
+  const wantedMs = readFireTime(options.fireTime, Infinity);
+  await changeJob(store, name, ({ view, ledger, isAlive }) => {
+    const { unresolved } = factsOf(view, ledger, { nowMs: by.atMs, isAlive, stalledSinceMs: null });
+    if (unresolved === undefined)
+      throw new ControlError(
+        'CONFLICT',
+        `${name} has nothing to dismiss: without catchUp 'all', its next success resolves a failure or miss`,
+      );
+    if (!unresolved.some((each) => wantedMs === null || covers(each, wantedMs)))
+      throw new ControlError(
+        'CONFLICT',
+        `${name} has no failed or missed fire time ${wantedMs === null ? '' : `${timeText(wantedMs)} `}to dismiss`,
+      );
+    // One span over a requested time that is ahead of the schedule would also cover a retry or the backlog.
+    const past = unresolved.filter(({ lastFireTimeMs }) => lastFireTimeMs <= view.claimMs);
+    const groups = [past, ...unresolved.slice(past.length).map((each) => [each])].filter(({ length }) => length > 0);
+    for (const times of wantedMs === null ? groups.map(spanOf) : [onlyAt(wantedMs)]) ledger.dismiss(times, by);
+    return ledger.writes;
+  });
 }
 
 /** Deletes a job's keys, and leaves one entry in its history that says who asked. */
@@ -110,7 +154,8 @@ export async function removeJob(store: ControlStore, name: string, options: Cont
 export async function readJobHistory(store: ControlStore, name: string): Promise<readonly JobEvent[]> {
   const { view, ledger, running } = await readJob(store, name);
   for (const run of running) ledger.add({ kind: 'run', ...run });
-  ledger.addUnstarted(store.nowMs() - MISSED_AFTER_MS);
+  const last = running[0] ?? (view.run && runOf(view.run, false));
+  if (!isWorkingOff(view, last, store.nowMs())) ledger.addUnstarted(store.nowMs() - MISSED_AFTER_MS);
   const { history } = ledger;
   if (!isJob(view) && history.length === 0) throw noSuchJob(name);
   return history.toReversed();

@@ -1,13 +1,16 @@
 import type { CronReplicaRecord, CronRequestRecord, CronSchedule, Requester } from '@latchkey/contracts';
 import { firstFireTimeIn, latestPlausible, MISSED_AFTER_MS } from './fire-times.js';
-import type { JobRun } from './job-events.js';
+import type { JobRun, JobSummary, OwedTimes } from './job-events.js';
 import type { IsAlive, JobView } from './job-view.js';
 import type { Ledger } from './ledger.js';
-import { runOf } from './outcomes.js';
+import { awaitingRetry, runOf } from './outcomes.js';
+import { covers, onlyAt, without } from './owed-times.js';
 import { nextOfAny } from './schedules.js';
 
 /** How long a run may take to return after its timeout. */
 export const STUCK_AFTER_MS = 5_000;
+/** A retry that no replica has started for this long counts as a failure. */
+const RETRY_LAPSE_MS = 30_000;
 
 type LastRun = Partial<Omit<JobRun, 'outcome'>> & {
   readonly fireTimeMs: number;
@@ -41,6 +44,10 @@ export type JobFacts = {
   readonly paused: Requester | null;
   /** A requested run that has not started. */
   readonly requested: CronRequestRecord | null;
+  /** With `retry`, the attempt that waits until `atMs`. That is null while it runs. */
+  readonly retrying?: Readonly<{ fireTimeMs: number; attempt: number; attempts: number; atMs: number | null }>;
+  /** With `catchUp: 'all'`, the fire times that are a problem until they are rerun or dismissed, oldest first. */
+  readonly unresolved?: readonly OwedTimes[];
 };
 
 /** What a job's records cannot tell. */
@@ -65,6 +72,8 @@ export function factsOf(view: JobView, ledger: Ledger, { nowMs, isAlive, stalled
   // A run that blocks its event loop cannot store that it has timed out.
   const timeoutAtMs = running?.timedOutAtMs ?? (running?.startedAtMs ?? 0) + (running?.timeoutMs ?? Infinity);
   const isScheduled = replicas.length > 0 && pause === null;
+  const retrying = retryOf(view, running !== null, nowMs);
+  const { owed } = ledger;
   return {
     name,
     schedules,
@@ -73,13 +82,66 @@ export function factsOf(view: JobView, ledger: Ledger, { nowMs, isAlive, stalled
     lastRun,
     lastSuccessAtMs: lastSuccess?.endedAtMs ?? null,
     failureCount,
-    missedSinceMs: finiteOrNull(missedMs),
+    missedSinceMs: isWorkingOff(view, lastRun, nowMs) ? null : finiteOrNull(missedMs),
     overdueSinceMs: dueMs < nowMs ? dueMs : null,
     stalledSinceMs: running === null ? null : stalledSinceMs,
     stuckSinceMs: timeoutAtMs + STUCK_AFTER_MS < nowMs ? timeoutAtMs : null,
     nextFireTimeMs: isScheduled ? finiteOrNull(nextOfAny(schedules, Math.max(nowMs, claimMs))) : null,
     paused: pause,
     requested: view.request,
+    ...(retrying && { retrying }),
+    ...(owed && { unresolved: unresolvedOf(view, owed.times, running, retrying) }),
+  };
+}
+
+function retryOf(view: JobView, isRunning: boolean, nowMs: number): JobFacts['retrying'] {
+  const { run, pause, schedules } = view;
+  if (!run?.retry) return undefined;
+  const { attempt, attempts, atMs } = run.retry;
+  const current = { fireTimeMs: run.fireTimeMs, attempt, attempts, atMs: null };
+  if (atMs === undefined) return isRunning && run.outcome === 'running' && attempt > 1 ? current : undefined;
+  const isOvertaken = awaitingRetry(view) === null || (!run.runsAll && nextOfAny(schedules, atMs) <= nowMs);
+  const hasLapsed = pause === null && !isRunning && atMs + RETRY_LAPSE_MS < nowMs;
+  return isOvertaken || hasLapsed ? undefined : { ...current, attempt: attempt + 1, atMs };
+}
+
+/** Whether fire times without a run only wait for their turn. */
+export function isWorkingOff(view: JobView, lastRun: LastRun | null, nowMs: number): boolean {
+  if (!lastRun?.runsAll || view.pause !== null) return false;
+  const isBusy = lastRun.outcome === 'running' || nowMs < (lastRun.endedAtMs ?? 0) + MISSED_AFTER_MS;
+  return isBusy || retryOf(view, false, nowMs) !== undefined;
+}
+
+/** What is owed, without what the replicas are seeing to: the backlog, a retry, and a run that is late or resumed. */
+function unresolvedOf(
+  view: JobView,
+  owed: readonly OwedTimes[],
+  running: LastRun | null,
+  retrying: JobFacts['retrying'],
+): readonly OwedTimes[] {
+  const backlog = { fireTimeMs: Math.max(view.claimMs, view.run?.fireTimeMs ?? 0) + 1, lastFireTimeMs: Infinity };
+  return owed.flatMap((each) => {
+    if (each.outcome === 'failed' && retrying && covers(each, retrying.fireTimeMs)) return [];
+    if (each.outcome !== 'missed' && each.outcome !== 'interrupted') return each;
+    const past = each.outcome === 'missed' ? without(view, [each], backlog) : [each];
+    return running ? without(view, past, onlyAt(running.fireTimeMs)) : past;
+  });
+}
+
+/** The bad runs and the miss that any later success resolves. `unresolved` has the others. */
+export function openOf(
+  { retrying }: JobFacts,
+  view: JobView,
+  summary: JobSummary,
+): Pick<JobSummary, 'unresolved' | 'missed'> {
+  const sinceMs = summary.owed?.sinceMs ?? Infinity;
+  const lapsed = retrying ? null : awaitingRetry(view);
+  const runs = lapsed
+    ? [...summary.unresolved.filter(({ outcome }) => outcome !== 'failed'), lapsed]
+    : summary.unresolved;
+  return {
+    unresolved: runs.filter(({ runsAll, fireTimeMs }) => !runsAll && !(fireTimeMs > sinceMs)),
+    missed: Number(summary.missed?.lastFireTimeMs) > sinceMs ? null : summary.missed,
   };
 }
 

@@ -1,7 +1,7 @@
 import type { CronReplicaRecord } from '@latchkey/contracts';
-import { MAX_ATTEMPTS } from './outcomes.js';
+import { ENDINGS, MAX_ATTEMPTS } from './outcomes.js';
 import { MAX_AHEAD_MS } from './fire-times.js';
-import type { JobRun, JobSummary } from './job-events.js';
+import type { JobRun, JobSummary, OwedTimes } from './job-events.js';
 import type { JobFacts } from './job-facts.js';
 import type { JobView } from './job-view.js';
 import { timeText } from './schedules.js';
@@ -9,6 +9,7 @@ import { timeText } from './schedules.js';
 /** How long replicas may have different expressions, as they do during a deploy. */
 export const DEPLOY_MS: number = 15 * 60_000;
 const MAX_NAMED_REPLICAS = 3;
+const MAX_NAMED_TIMES = 10;
 
 /** The most pressing first. A run that has timed out counts as `failed`. */
 export const JOB_PROBLEM_KINDS = [
@@ -28,10 +29,16 @@ export const JOB_PROBLEM_KINDS = [
 export type JobProblem = { readonly kind: (typeof JOB_PROBLEM_KINDS)[number]; readonly message: string };
 
 /** The one list from which the CLI, the SDK, the dashboard and the metrics tell what is wrong with a job. */
-export function problemsOf(job: JobFacts, view: JobView, summary: JobSummary, nowMs: number): readonly JobProblem[] {
+export function problemsOf(
+  job: JobFacts,
+  view: JobView,
+  summary: Pick<JobSummary, 'unresolved' | 'missed'>,
+  nowMs: number,
+): readonly JobProblem[] {
   const { name, lastRun, stalledSinceMs, stuckSinceMs, overdueSinceMs, missedSinceMs } = job;
   const fireTime = timeText(lastRun?.fireTimeMs ?? 0);
   const problems = summary.unresolved.map((run) => problemOfRun(job, run));
+  problems.push(...problemsOfOwed(job));
   const add = (kind: JobProblem['kind'], text: string): void =>
     void problems.push({ kind, message: `${name} ${text}` });
   if (stalledSinceMs !== null)
@@ -62,6 +69,26 @@ export function problemsOf(job: JobFacts, view: JobView, summary: JobSummary, no
   const ignoring = job.paused === null ? null : whoIgnoresControls(view);
   if (ignoring !== null) add('inconsistent', `is paused, but still runs on ${ignoring}`);
   return problems.sort((one, other) => JOB_PROBLEM_KINDS.indexOf(one.kind) - JOB_PROBLEM_KINDS.indexOf(other.kind));
+}
+
+/** The latest of each kind by name, and the others in one line. */
+function problemsOfOwed({ name, unresolved = [] }: JobFacts): readonly JobProblem[] {
+  const all = unresolved.map((each) => problemOfOwed(name, each));
+  return JOB_PROBLEM_KINDS.flatMap((kind) => {
+    const own = all.filter((each) => each.kind === kind);
+    const rest = own.length - MAX_NAMED_TIMES;
+    const message = `${name}: ${rest} more ${kind} before these; "latchkey jobs --json" lists them as unresolved`;
+    return rest > 0 ? [...own.slice(rest), { kind, message }] : own;
+  });
+}
+
+function problemOfOwed(name: string, { outcome, fireTimeMs, lastFireTimeMs, error }: OwedTimes): JobProblem {
+  const time = timeText(fireTimeMs);
+  const times = lastFireTimeMs > fireTimeMs ? `its fire times from ${time} to ${timeText(lastFireTimeMs)}` : time;
+  if (outcome === 'missed') return { kind: outcome, message: `${name} has missed ${times}` };
+  if (outcome === 'several') return { kind: 'failed', message: `${name}: some of ${times} have not succeeded` };
+  const message = `${name}: its run for ${time} ${ENDINGS[outcome]}${error ? `: ${error}` : ''}`;
+  return { kind: outcome === 'timedOut' ? 'failed' : outcome, message };
 }
 
 function problemOfRun(

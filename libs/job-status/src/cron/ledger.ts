@@ -1,9 +1,12 @@
+import type { Requester } from '@latchkey/contracts';
 import type { KeyWrite } from '../control-store.js';
 import { jsonIn } from '../key-reader.js';
 import { fireTimesIn, latestPlausible } from './fire-times.js';
-import type { JobEvent, JobRun, JobSummary, RunSlot } from './job-events.js';
+import type { FireTimes, JobEvent, JobRun, JobSummary, RunSlot } from './job-events.js';
 import { objectsOf, type IsAlive, type JobView } from './job-view.js';
-import { runOf } from './outcomes.js';
+import { awaitingRetry, runOf } from './outcomes.js';
+import { covers, owedAfter, runsAll } from './owed-times.js';
+import { packRecent, withRecent } from './recent-runs.js';
 
 export const MAX_HISTORY_EVENTS = 30;
 const MAX_REFUNDS = 8;
@@ -15,6 +18,7 @@ const MAX_REFUNDS = 8;
 export class Ledger {
   summary: JobSummary;
   readonly #added: JobEvent[] = [];
+  #parsed: readonly JobEvent[] | undefined;
 
   constructor(
     private readonly view: JobView,
@@ -36,21 +40,48 @@ export class Ledger {
 
   /** Oldest first. */
   get history(): readonly JobEvent[] {
+    return this.#events.slice(-MAX_HISTORY_EVENTS);
+  }
+
+  get owed(): JobSummary['owed'] {
+    return this.summary.owed && owedAfter(this.view, this.summary.owed, this.#events);
+  }
+
+  /** Whether nothing has happened but successes that can wait in the summary. */
+  get isRoutine(): boolean {
+    const { unresolved, missed } = this.view.summary;
+    return unresolved.length === 0 && missed === null && this.#recent !== undefined;
+  }
+
+  get #recent(): JobSummary['recent'] {
+    const { replicas } = this.view;
+    const isWanted = replicas.length > 0 && replicas.every(({ compactHistory }) => compactHistory);
+    return isWanted && this.#stored.length >= MAX_HISTORY_EVENTS ? packRecent(this.#stored, this.#events) : undefined;
+  }
+
+  get #stored(): readonly JobEvent[] {
     const { records, keys } = this.view;
-    const events = [...objectsOf(jsonIn<{ events: JobEvent[] }>(records.get(keys.history))?.events)];
+    return (this.#parsed ??= objectsOf(jsonIn<{ events: JobEvent[] }>(records.get(keys.history))?.events));
+  }
+
+  get #events(): readonly JobEvent[] {
+    const events = withRecent(this.#stored, this.view.summary.recent);
     for (const event of this.#added) {
       const index = events.findIndex((each) => event.kind === 'run' && isSameRun(each, event));
       events[index < 0 ? events.length : index] = event;
     }
-    return events.slice(-MAX_HISTORY_EVENTS);
+    return events;
   }
 
   /** Commit them only while the summary and the history are as the view has them. */
   get writes(): readonly KeyWrite[] {
     const { keys, summary } = this.view;
+    const hasNews = this.#added.length > 0;
+    const recent = hasNews ? this.#recent : summary.recent;
+    const isSame = this.summary === summary && recent === summary.recent && !summary.owed;
     return [
-      ...(this.summary === summary ? [] : [{ key: keys.summary, value: JSON.stringify(this.summary) }]),
-      ...(this.#added.length === 0 ? [] : [{ key: keys.history, value: JSON.stringify({ events: this.history }) }]),
+      ...(isSame ? [] : [{ key: keys.summary, value: JSON.stringify({ ...this.summary, owed: this.owed, recent }) }]),
+      ...(hasNews && !recent ? [{ key: keys.history, value: JSON.stringify({ events: this.history }) }] : []),
     ];
   }
 
@@ -78,7 +109,22 @@ export class Ledger {
       this.#set({ missed: { ...times, fireTimeMs: missed?.fireTimeMs ?? times.fireTimeMs } });
   }
 
-  addStart(fireTimeMs: number, slot: RunSlot, nowMs: number): void {
+  dismiss(times: FireTimes, dismissed: Requester): void {
+    this.add({ kind: 'skipped', ...times, dismissed });
+    const { unresolved, missed } = this.summary;
+    this.#set({ unresolved: unresolved.filter(({ fireTimeMs }) => !covers(times, fireTimeMs)) });
+    if (missed !== null && covers(times, missed.lastFireTimeMs)) this.#set({ missed: null });
+  }
+
+  addStart(run: JobRun, slot: RunSlot): void {
+    const { fireTimeMs, startedAtMs: nowMs } = run;
+    const { owed } = this;
+    // What is owed outlasts the option, so that a rollback hides nothing.
+    if (run.runsAll)
+      this.#set({ owed: { times: [], ...owed, sinceMs: owed?.sinceMs ?? Math.max(0, this.view.claimMs) } });
+    else if (owed && !runsAll(this.view)) this.#set({ owed: { ...owed, sinceMs: null } });
+    const overtaken = slot === 'run' && fireTimeMs > this.view.claimMs && awaitingRetry(this.view);
+    if (overtaken) this.#wentWrong(withoutLabels(overtaken));
     if (slot === 'run' && fireTimeMs > this.view.claimMs) {
       this.addUnstarted(fireTimeMs - 1, nowMs);
       this.#set({ throughMs: Math.max(fireTimeMs, latestPlausible([this.summary.throughMs], nowMs)) });
@@ -90,8 +136,7 @@ export class Ledger {
 
   /** Enters how a run has ended, or corrects its entry. @param slot null if a later run has taken its key */
   addRun(ended: JobRun, slot: RunSlot | null): void {
-    // Labels can take 3 KiB.
-    const run = { ...ended, instance: ended.instance ? { ...ended.instance, labels: {} } : null };
+    const run = withoutLabels(ended);
     const { entered, failureCount, refunds } = this.summary;
     const isEntered = slot === null || entered[slot] === run.fencingToken;
     const earlier = isEntered ? this.#runs.find((each) => each.fencingToken === run.fencingToken) : undefined;
@@ -108,6 +153,7 @@ export class Ledger {
       this.#set({ failureCount: Math.max(0, failureCount + Number(isFailure(run)) - Number(isFailure(earlier))) });
     if (run.outcome === 'succeeded' && run.isOffSchedule) this.#succeededAlone(run);
     else if (run.outcome === 'succeeded') this.#succeeded(run, slot === 'run');
+    else if (slot === 'run' && run.retry?.atMs !== undefined) return;
     else if (!isEntered || this.#isOpen(run, this.#runs)) this.#wentWrong(run);
   }
 
@@ -120,7 +166,8 @@ export class Ledger {
     const isRepeated = [...runs, this.view.run, this.view.extra].some(
       (each) => each?.fireTimeMs === run.fireTimeMs && each.fencingToken > run.fencingToken,
     );
-    return !(isRepeated && run.outcome === 'interrupted') && !isMadeUpFor(run, runs);
+    const isUnfinished = run.outcome === 'interrupted' || run.retry?.atMs !== undefined;
+    return !(isRepeated && isUnfinished) && !isMadeUpFor(run, runs);
   }
 
   /** Takes back a problem. The summary has one run for each outcome, so the history must give those that it stood for. */
@@ -141,8 +188,10 @@ export class Ledger {
       latestPlausible([ms], isClaimed ? (endedAtMs ?? Infinity) : Infinity) > fireTimeMs;
     const unresolved = this.summary.unresolved.filter((each) => isLater(each.fireTimeMs));
     const isMissLater = latestPlausible([missed?.lastFireTimeMs], endedAtMs ?? Infinity) > fireTimeMs;
+    // Nodes of 0.6 do not read `owed`, and their alert should go on too.
+    const stays = (run: JobRun): boolean => run.runsAll === true && run.fireTimeMs !== fireTimeMs;
     this.#set({
-      unresolved,
+      unresolved: this.summary.unresolved.filter((each) => unresolved.includes(each) || stays(each)),
       failureCount: unresolved.length === 0 ? 0 : failureCount,
       missed: isMissLater ? missed : null,
       lastSuccess: isLater(lastSuccess?.fireTimeMs) ? lastSuccess : { fireTimeMs, endedAtMs: endedAtMs ?? fireTimeMs },
@@ -177,6 +226,12 @@ export class Ledger {
     this.summary = { ...this.summary, ...fields };
   }
 }
+
+/** Labels can take 3 KiB. */
+const withoutLabels = (run: JobRun): JobRun => ({
+  ...run,
+  instance: run.instance ? { ...run.instance, labels: {} } : null,
+});
 
 const isSameRun = (event: JobEvent, run: JobRun): boolean =>
   event.kind === 'run' && event.fencingToken === run.fencingToken;

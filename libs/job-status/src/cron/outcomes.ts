@@ -49,3 +49,16 @@ export function whyGivenUp({ attempt, lostLocks }: Attempt): string | null {
   // A run counts as crashed until it reports back, which may be after its successor has started.
   return lostLocks + attempt > MAX_LOST_LOCKS ? `${MAX_LOST_LOCKS} runs lost their lock` : null;
 }
+
+/** The job's last scheduled run, if it has failed and its retry has not started. */
+export const awaitingRetry = ({ run, claimMs }: JobView): CronRunRecord | null =>
+  run?.retry?.atMs !== undefined && run.fireTimeMs === claimMs ? run : null;
+
+export const ENDINGS: Readonly<Record<JobRun['outcome'], string>> = {
+  running: 'goes on',
+  succeeded: 'succeeded',
+  failed: 'failed',
+  crashed: 'crashed',
+  interrupted: 'was interrupted',
+  timedOut: 'timed out',
+};

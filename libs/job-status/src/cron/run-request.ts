@@ -2,12 +2,13 @@ import type { CronRequestRecord } from '@latchkey/contracts';
 import { codeOf, ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
 import { isFinished, nextAttempt, whyGivenUp } from './outcomes.js';
 import { latestFireMs, latestPlausible } from './fire-times.js';
-import { changeJob, readJob, type JobReading } from './job-controls.js';
+import { changeJob, readFireTime, readJob, type JobReading } from './job-controls.js';
 import type { JobRun } from './job-events.js';
-import { factsOf } from './job-facts.js';
+import { factsOf, openOf } from './job-facts.js';
 import { whoIgnoresControls } from './job-problems.js';
 import type { JobView } from './job-view.js';
 import { Ledger } from './ledger.js';
+import { backlogOf, runsAll } from './owed-times.js';
 import { timeText } from './schedules.js';
 
 const FIRST_POLL_MS = 25;
@@ -33,13 +34,17 @@ export type RunJobOptions = ControlOptions & {
 export function defaultFireMs(view: JobView, nowMs: number): number | null {
   const ledger = new Ledger(view, () => false);
   ledger.addUnstarted(nowMs);
-  const { unresolved, missed } = ledger.summary;
+  const job = factsOf(view, ledger, { nowMs, isAlive: () => false, stalledSinceMs: null });
+  const { unresolved, missed } = openOf(job, view, ledger.summary);
   // The summary has one run for each outcome, which can hide that of the claim.
   const claimed = view.run?.fireTimeMs === view.claimMs && view.run.outcome !== 'succeeded' ? [view.run] : [];
   const open = unresolved.some(({ fireTimeMs }) => fireTimeMs > view.claimMs)
     ? [...unresolved, ...claimed]
     : unresolved;
   const choices = [
+    (job.unresolved ?? []).map(({ outcome, lastFireTimeMs }) => (outcome === 'several' ? null : lastFireTimeMs)),
+    [job.retrying?.fireTimeMs],
+    runsAll(view) ? backlogOf(view, nowMs).slice(0, 1) : [],
     [missed?.lastFireTimeMs, ...open.map(({ fireTimeMs, isOffSchedule }) => (isOffSchedule ? null : fireTimeMs))],
     open.map(({ fireTimeMs }) => fireTimeMs),
     [latestFireMs(view, nowMs)],
@@ -73,14 +78,6 @@ export async function runJob(store: ControlStore, name: string, options: RunJobO
   }
 }
 
-function readFireTime(fireTime: Date | undefined, nowMs: number): number | null {
-  if (fireTime === undefined) return null;
-  const ms = typeof fireTime?.getTime === 'function' ? fireTime.getTime() : Number.NaN;
-  if (!(ms >= 0)) throw new ControlError('INVALID_ARGUMENT', 'the fire time must be a valid Date from 1970 on');
-  if (ms > nowMs) throw new ControlError('INVALID_ARGUMENT', `the fire time ${timeText(ms)} is in the future`);
-  return ms;
-}
-
 const isStuck = ({ view, ledger, isAlive }: JobReading, nowMs: number): boolean =>
   factsOf(view, ledger, { nowMs, isAlive, stalledSinceMs: null }).stuckSinceMs !== null;
 
@@ -93,6 +90,9 @@ function whyRefused(reading: JobReading, nowMs: number): string | null {
 /** The caller has probably seen the interruption, and would repeat the fire time just after it has succeeded. */
 function whyNeedless({ view, ledger, running }: JobReading, { fireTimeMs, atMs }: CronRequestRecord): string | null {
   const wantedMs = fireTimeMs ?? defaultFireMs(view, atMs);
+  const [oldestMs = 0, ...later] = runsAll(view) ? backlogOf(view, atMs) : [];
+  if (wantedMs !== null && later.includes(wantedMs))
+    return `${timeText(wantedMs)} waits for its turn, and would run twice; the oldest that waits is ${timeText(oldestMs)}`;
   const run = running.find((each) => each.fireTimeMs === wantedMs);
   if (run === undefined || !ledger.history.some((each) => each.kind === 'run' && each.fireTimeMs === wantedMs))
     return null;

@@ -1,12 +1,14 @@
 import { CRONER_OPTIONS, type CronSchedule, type KnownSchedule } from '@latchkey/contracts';
 import { Cron } from 'croner';
+import { parseInterval } from './intervals.js';
 
 /** Returns the first fire time after the given time, or Infinity. */
 export type Schedule = (afterMs: number) => number;
 
 const SECOND_MS = 1_000;
 const MAX_CACHED_SCHEDULES = 4_096;
-const MAX_CACHED_RESULTS = 8;
+/** Enough for a full backlog, which is counted before each of its runs. */
+const MAX_CACHED_RESULTS = 128;
 const NEVER: Schedule = () => Infinity;
 const cache = new Map<string, Schedule>();
 
@@ -14,7 +16,7 @@ const cache = new Map<string, Schedule>();
 export function scheduleOf({ expression, timeZone }: CronSchedule): Schedule {
   const key = JSON.stringify([expression, timeZone]);
   if (cache.size > MAX_CACHED_SCHEDULES) cache.clear();
-  const schedule = cache.get(key) ?? parse(expression, timeZone);
+  const schedule = cache.get(key) ?? attempt(() => parseInterval(expression)) ?? parse(expression, timeZone);
   cache.set(key, schedule);
   return schedule;
 }

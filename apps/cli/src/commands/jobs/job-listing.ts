@@ -3,7 +3,9 @@ import {
   clusterProblemsOf,
   controlNotesOf,
   detailsOf,
+  eventText,
   readJobs,
+  stateText,
   timeText,
   warningsOf,
   type JobEvent,
@@ -25,7 +27,7 @@ const durationOf = (run: JobStatus['lastRun']): string =>
 
 const COLUMNS: readonly Column<JobStatus>[] = [
   { heading: 'JOB', cell: ({ name }) => name },
-  { heading: 'STATE', cell: ({ state, needsAttention }) => (needsAttention ? state.toUpperCase() : state) },
+  { heading: 'STATE', cell: (job) => (job.needsAttention ? stateText(job).toUpperCase() : stateText(job)) },
   {
     heading: 'SCHEDULE',
     cell: ({ schedules }) => schedules.map(({ expression, timeZone }) => `${expression} ${timeZone}`).join('; ') || '-',
@@ -83,10 +85,11 @@ function successNotesOf(job: JobStatus): readonly string[] {
 
 const HISTORY_COLUMNS: readonly Column<JobEvent>[] = [
   { heading: 'FIRE TIME', cell: (event) => timeOf('fireTimeMs' in event ? event.fireTimeMs : null) },
-  { heading: 'EVENT', cell: (event) => (event.kind === 'run' ? event.outcome : event.kind) },
+  { heading: 'EVENT', cell: eventText },
   {
     heading: 'AT',
-    cell: (event) => timeOf(event.kind === 'run' ? event.startedAtMs : 'atMs' in event ? event.atMs : null),
+    cell: (event) =>
+      timeOf(event.kind === 'run' ? event.startedAtMs : 'atMs' in event ? event.atMs : event.dismissed?.atMs),
   },
   { heading: 'TOOK', cell: (event) => durationOf(event.kind === 'run' ? event : null), align: 'right' },
   { heading: 'INSTANCE', cell: (event) => INSTANCE_COLUMN.cell(event.kind === 'run' ? event : {}) },

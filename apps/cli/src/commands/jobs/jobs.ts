@@ -1,5 +1,5 @@
 import { CronKeys } from '@latchkey/contracts';
-import { parseFireTime, type ControlOptions } from '@latchkey/job-status';
+import { parseFireTime, timeText, type ControlOptions } from '@latchkey/job-status';
 import { LatchkeyError, PermissionDeniedError, type JobHandle } from '@latchkey/sdk';
 import { addGrantCommands } from '@latchkey/sdk-core';
 import { Option, type Command } from 'commander';
@@ -14,7 +14,7 @@ import { historyText, listJobs } from './job-listing.js';
 import { runAndWait, type JobCall } from './job-run.js';
 import { authorOf } from './job-sources.js';
 
-const CONTROLS = ['run', 'pause', 'resume', 'history', 'remove'] as const;
+const CONTROLS = ['run', 'pause', 'resume', 'dismiss', 'history', 'remove'] as const;
 type Control = (typeof CONTROLS)[number];
 type Flags = ControlOptions & Partial<Record<Control, true>> & { readonly fireTime?: Date };
 
@@ -28,11 +28,22 @@ export function addJobsCommand(program: Command, output: Output): void {
     .addOption(controlOption('run', 'have one replica run it now; wait, and exit with 0 only if it succeeds'))
     .option(
       '--fire-time <time>',
-      'with --run: a past time, such as 2025-03-01T03:00:00Z (default: the latest that needs attention, or else the latest)',
+      'with --run: a past time, such as 2025-03-01T03:00:00Z (default: the latest that needs attention, or else the latest); with --dismiss: only this one',
       readFireTime,
     )
     .addOption(controlOption('pause', 'skip its fire times until --resume, also after deploys'))
-    .addOption(controlOption('resume', 'end its pause; with catchUp, the latest skipped fire time then runs'))
+    .addOption(
+      controlOption(
+        'resume',
+        "end its pause; with catchUp, the latest skipped fire time then runs, and with 'all' each",
+      ),
+    )
+    .addOption(
+      controlOption(
+        'dismiss',
+        "with catchUp 'all': take its failed and missed fire times off its problems, without running them",
+      ),
+    )
     .addOption(controlOption('history', 'show its recent runs, misses and controls, newest first'))
     .addOption(controlOption('remove', 'forget a job that no replica has, with its history and checkpoints'));
   withHistoryFlags(jobs)
@@ -51,6 +62,7 @@ export function addJobsCommand(program: Command, output: Output): void {
         const by = { author: await authorOf(options, flags.author), comment: flags.comment };
         const call: JobCall = { job, by, json: options.json, output };
         if (control === 'run') return runAndWait(call, flags.fireTime);
+        if (control === 'dismiss') return dismiss(call, flags.fireTime);
         return control === 'remove' ? remove(call) : pauseOrResume(call, control);
       }).catch((error: unknown) => rethrow(error, name, control));
     });
@@ -66,9 +78,10 @@ function readFireTime(text: string): Date {
 
 function controlOf(flags: Flags): Control | undefined {
   const control = CONTROLS.find((each) => flags[each]);
-  if (flags.fireTime !== undefined && control !== 'run') throw usageError('--fire-time needs --run');
+  if (flags.fireTime !== undefined && control !== 'run' && control !== 'dismiss')
+    throw usageError('--fire-time needs --run or --dismiss');
   if ((flags.author ?? flags.comment) !== undefined && (control === undefined || control === 'history'))
-    throw usageError('--author and --comment need --run, --pause, --resume or --remove');
+    throw usageError('--author and --comment need --run, --pause, --resume, --dismiss or --remove');
   return control;
 }
 
@@ -90,6 +103,13 @@ async function pauseOrResume({ job, by, json, output }: JobCall, control: 'pause
   if (json) return;
   output.line(printable(result.changed ? `${control}d ${name}` : `${name} ${unchanged}`));
   for (const warning of result.warnings) output.note(printable(`latchkey: warning: ${warning}`));
+}
+
+async function dismiss({ job, by, json, output }: JobCall, fireTime: Date | undefined): Promise<void> {
+  await job.dismiss({ ...by, fireTime });
+  const what = fireTime ? timeText(fireTime.getTime()) : 'the failed and missed fire times';
+  if (json) output.json({ name: job.name, dismissed: true });
+  else output.line(printable(`dismissed ${what} of ${job.name}`));
 }
 
 async function remove({ job, by, json, output }: JobCall): Promise<void> {

@@ -1,10 +1,14 @@
 import { Inject, Injectable } from '@nestjs/common';
-import { logger } from '../logging.js';
-import { TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
+import { CORES } from '../../client-internals.js';
+import { startedWorkOf } from '../../jobs/started-work.js';
+import { logFailure, logger } from '../logging.js';
+import { RunningWork, TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
 
 export const DEFAULT_SHUTDOWN_TIMEOUT_MS = 20_000;
+/** Enough for a hand-over. It is short, because such work may end only when its provider's `onModuleDestroy` tells it to. */
+const CLIENT_JOBS_WAIT_MS = 2_000;
 
 /** Ends the decorated methods and then the client, in four steps around the shutdown hooks of the application's providers. */
 @Injectable()
@@ -51,10 +55,25 @@ export class Shutdown {
       return this.abandonWork();
     });
     runtime.stop();
+    const clientJobs = new RunningWork();
+    const stopped = Promise.all([runtime.work.settled(), this.stopClientJobs(clientJobs)]);
     // Not the whole time: a method may end only when its provider's `onModuleDestroy` tells it to.
-    if ((await withTimeout(runtime.work.settled(), timeoutMs / 2)) === TIMED_OUT)
-      logger.warn(`destroying providers although ${runtime.work.labels.join(', ')} is still running`);
+    const isLate = (await withTimeout(stopped, timeoutMs / 2)) === TIMED_OUT;
+    const labels = [...(isLate ? runtime.work.labels : []), ...clientJobs.labels];
+    if (labels.length > 0) logger.warn(`destroying providers although ${labels.join(', ')} is still running`);
     runtime.providersAreGoingDown();
+  }
+
+  /** They are kept apart from the decorated methods, so that the deadline does not close the client under a hook that awaits one. */
+  private async stopClientJobs(stopping: RunningWork): Promise<void> {
+    const core = CORES.get(this.runtime.client);
+    const mode = this.runtime.options.clientJobsAtShutdown;
+    if (core === undefined || mode === 'ignore') return;
+    for (const work of startedWorkOf(core))
+      stopping
+        .track(work.label, work.stop())
+        .catch((error: unknown) => logFailure(`${work.label} did not stop`, error));
+    await (mode === 'wait' ? stopping.settled() : core.config.sleeps.outlasts(stopping.settled(), CLIENT_JOBS_WAIT_MS));
   }
 
   private async drain(): Promise<void> {

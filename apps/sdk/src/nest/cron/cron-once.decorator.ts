@@ -1,4 +1,5 @@
-import { readCatchUp, readDisabled, readTimeoutMs } from '../../cron/cron-options.js';
+import type { CronRetry } from '../../cron/cron-definition.js';
+import { readDisabled, readPolicy } from '../../cron/cron-options.js';
 import { parseSchedule } from '../../cron/schedule.js';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../../option-checks.js';
@@ -14,25 +15,46 @@ export type CronOnceOptions = {
   readonly catchUp?: boolean;
   /** Aborts a run's signal after this long, and records the run as timed out. Default: no limit. */
   readonly timeoutMs?: number | undefined;
+  /** Calls a run that throws again, for the same fire time and with its checkpoint, on any replica. Default: no retry. */
+  readonly retry?: CronRetry | undefined;
+  /** Makes a frequent job write far less for each run. Tools older than 0.7 then omit up to 20 recent successes. Default false. */
+  readonly compactHistory?: boolean | undefined;
   /** Does not schedule the job in this process. A function is called when the application starts. Default false. */
   readonly disabled?: boolean | (() => boolean) | undefined;
 };
 
-const checkOptions = optionCheck<CronOnceOptions>('@CronOnce', {
+/** What `@CronOnce` takes. `CronOnceOptions` stays narrow, because programs also read it. */
+export type CronOnceCallOptions = Omit<CronOnceOptions, 'catchUp'> & {
+  /** With `'all'`, up to 100 missed fire times run, oldest first, and a failed one is a problem until it is rerun or dismissed. */
+  readonly catchUp?: boolean | 'all' | undefined;
+};
+
+const checkOptions = optionCheck<CronOnceCallOptions>('@CronOnce', {
   name: TEXT,
   timeZone: TEXT,
   catchUp: CHECKED_LATER,
   timeoutMs: CHECKED_LATER,
+  retry: CHECKED_LATER,
+  compactHistory: CHECKED_LATER,
   disabled: CHECKED_LATER,
 });
 
+/** The same as the next signature, but `catchUp` may be `'all'`. */
+export function CronOnce<Provider>(
+  expression: string | ((provider: Provider) => string | undefined),
+  options?: CronOnceCallOptions,
+): MethodDecorator;
 /**
  * Calls the method with a `CronContext` on one replica per fire time.
- * @param expression five fields, or six with seconds first. A function is called with the provider when the application starts.
+ * @param expression five fields, six with seconds first, or an interval such as `@every 90s`. A function is called with the provider when the application starts.
  */
 export function CronOnce<Provider>(
   expression: string | ((provider: Provider) => string | undefined),
-  options: CronOnceOptions = {},
+  options?: CronOnceOptions,
+): MethodDecorator;
+export function CronOnce<Provider>(
+  expression: string | ((provider: Provider) => string | undefined),
+  options: CronOnceCallOptions = {},
 ): MethodDecorator {
   checkOptions(options);
   const timeZone = options.timeZone ?? 'UTC';
@@ -47,8 +69,7 @@ export function CronOnce<Provider>(
   const job = {
     name: options.name,
     timeZone,
-    catchUp: readCatchUp(options.catchUp),
-    timeoutMs: readTimeoutMs('@CronOnce', options.timeoutMs),
+    policy: readPolicy('@CronOnce', options),
     isDisabled: () => readDisabled('@CronOnce', typeof disabled === 'function' ? disabled() : disabled),
     // The provider is an instance of the decorated class. `parseSchedule` refuses undefined.
     expressionOf: (provider: object) =>

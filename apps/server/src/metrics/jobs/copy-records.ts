@@ -87,8 +87,10 @@ type Records = Readonly<Record<'stored' | 'locks', readonly KeyRecord[]>>;
 
 /** Key by key, because the folder also holds the history, the checkpoints, and the jobs whose names go on with a slash. */
 function recordsOfJob(reader: StateReader, name: string): Records {
-  const { records: _folder, history: _history, checkpoints: _checkpoints, replicas, ...keys } = new CronKeys(name);
+  const { records: _folder, history, checkpoints: _checkpoints, replicas, ...keys } = new CronKeys(name);
   const ranges = [...Object.values(keys).map(only), prefixRange(replicas)];
+  // With `catchUp: 'all'`, only the history tells what replicas of 0.6 have left undone.
+  if (decoder.decode(read(reader, only(keys.summary), 1)[0]?.value).includes('"owed":')) ranges.push(only(history));
   return {
     stored: ranges.flatMap((range) => read(reader, range, MAX_SUBJECT_KEYS + 1)),
     locks: reader.queue('locks', keys.claim, 1).map(({ record }) => record),

@@ -56,6 +56,7 @@ export const JOB_GAUGES: readonly Gauge<JobStatus>[] = [
   },
   single('latchkey_job_paused', '1 while the job is paused', (job) => job && job.paused !== null),
   single('latchkey_job_running', '1 while the job runs', (job) => job && job.lastRun?.outcome === 'running'),
+  single('latchkey_job_retrying', '1 while a retry of the job waits or runs', (job) => job?.retrying && true),
   single('latchkey_job_replicas', 'Replicas that schedule the job', (job) => job?.replicaCount),
 ];
 

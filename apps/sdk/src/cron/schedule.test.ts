@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { CronFleet } from '../test-support/cron-fleet.js';
+import { parseSchedule } from './schedule.js';
+
+it.each([
+  ['90s', 90_000],
+  ['1h30m', 5_400_000],
+  ['1.5h', 5_400_000],
+  ['1500ms', 1_500],
+  ['7d', 604_800_000],
+])('@every %s fires at its multiples since 1970, in any zone', (text, ms) => {
+  const schedule = parseSchedule(`@every ${text}`, 'Asia/Kolkata');
+  expect([3_000 * ms - 1, 3_000 * ms].map(schedule)).toEqual([3_000 * ms, 3_001 * ms]);
+});
+
+it.each(['', '90', '0s', '-5s', '999ms', '367d', '1M', '5 minutes', '1s!'])('@every %s is refused', (text) => {
+  expect(() => parseSchedule(`@every ${text}`, 'UTC')).toThrow('an interval');
+});
+
+it('refuses an expression that no cluster could store, in a short message', () => {
+  expect(() => parseSchedule(`${'1,'.repeat(285_000)}1 * * * *`, 'UTC')).toThrow(/^.{100} is longer than 512 KiB$/);
+  expect(parseSchedule(`${'1,'.repeat(5_000)}1 * * * *`, 'UTC')(0)).toBe(60_000);
+});
+
+it('a job with any accepted expression has a status, also after another as long', async () => {
+  const fleet = await CronFleet.start();
+  const padded = (length: number): string => '0 3 * * *'.padEnd(length);
+  await expect(fleet.add({}, padded(512 * 1_024))).rejects.toThrow('too long');
+  for (const length of [523_000, 523_001]) {
+    const { job } = await fleet.add({}, padded(length));
+    expect((await fleet.controls.status())?.schedules[0]?.expression.length).toBe(length);
+    await job.stop();
+  }
+});

@@ -1,0 +1,96 @@
+import { Inject } from '@nestjs/common';
+import { beforeEach, expect, it, vi } from 'vitest';
+import { Latchkey, type CronContext, type CronJob } from '../../index.js';
+import { whenAborted } from '../../jobs/waiting.js';
+import { cluster, startReplica, useReplicas } from '../test-support/replicas.js';
+
+useReplicas();
+
+const logger = { warn() {}, error() {} };
+let events: string[];
+beforeEach(() => {
+  events = [];
+  vi.useFakeTimers({ now: new Date('2030-01-01T00:00:00Z'), toFake: ['Date', 'setTimeout', 'clearTimeout'] });
+});
+
+async function pass(ms: number): Promise<void> {
+  await cluster.advanceTime(1_000);
+  await vi.advanceTimersByTimeAsync(ms);
+  await cluster.advanceTime(1_000);
+}
+
+async function start(work: (context: CronContext) => unknown, destroy?: (job?: CronJob) => unknown, options = {}) {
+  class Billing {
+    job?: CronJob;
+    constructor(@Inject(Latchkey) readonly client: Latchkey) {}
+    async onModuleInit() {
+      this.job = await this.client.cron('billing', '1 0 * * *', work, { catchUp: true, logger });
+      const group = this.client.partitions('feeds', { count: 1, settleMs: 0, logger });
+      await group.join(({ signal }) => whenAborted(signal).then(() => events.push('left')));
+    }
+    onModuleDestroy() {
+      events.push('destroyed');
+      return destroy?.(this.job);
+    }
+  }
+  const app = await startReplica({ providers: [Billing] }, options);
+  await pass(60_000);
+  return app;
+}
+
+const outcomes = async () =>
+  (await (await cluster.connect()).job('billing').history()).map((each) => Object(each).outcome);
+const saveAndWait = async ({ save, signal }: CronContext) => {
+  await save(59);
+  await whenAborted(signal);
+  events.push('handed over');
+};
+
+it("hands over a provider's job and partitions before the provider is destroyed", async () => {
+  await Promise.all([(await start(saveAndWait)).close(), pass(0)]);
+  expect(events).toEqual(['handed over', 'left', 'destroyed']);
+});
+
+it('leaves them to the provider if told to ignore them', async () => {
+  await Promise.all([(await start(saveAndWait, undefined, { clientJobsAtShutdown: 'ignore' })).close(), pass(0)]);
+  expect(events[0]).toBe('destroyed');
+});
+
+it('repeats a run whose pool onModuleDestroy has closed', async () => {
+  let closePool: (error: Error) => void;
+  const app = await start(
+    () => new Promise((_, reject) => (closePool = reject)),
+    () => closePool(new Error('closed')),
+  );
+  await Promise.all([app.close(), pass(10_000)]);
+  const next = await start(() => undefined);
+  expect(await outcomes()).toEqual(['succeeded', 'interrupted']);
+  await Promise.all([next.close(), pass(0)]);
+});
+
+it('keeps the client open for a hook that awaits its job beyond shutdownTimeoutMs', async () => {
+  const app = await start(
+    () => new Promise((end) => setTimeout(end, 50_000)),
+    (job) => job?.stop(),
+  );
+  await Promise.all([app.close(), pass(30_000).then(() => pass(30_000))]);
+  expect(await outcomes()).toEqual(['succeeded']);
+});
+
+it.each([
+  ['stop', true],
+  ['wait', false],
+])('with %s, a run that only its own hook ends is over within 3 s: %s', async (clientJobsAtShutdown, isPrompt) => {
+  const flag = new AbortController();
+  const destroy = (job?: CronJob) => {
+    flag.abort();
+    return job?.stop();
+  };
+  const closed = (await start(() => whenAborted(flag.signal), destroy, { clientJobsAtShutdown }))
+    .close()
+    .then(() => events.push('closed'));
+  await cluster.advanceTime(3_000);
+  expect(events.includes('closed')).toBe(isPrompt);
+  await Promise.all([closed, pass(10_000)]);
+  expect(await outcomes()).toEqual(['succeeded']);
+});

@@ -1,0 +1,20 @@
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const MIN_INTERVAL_MS = 1_000;
+const MAX_INTERVAL_MS = 366 * 86_400_000;
+const PART = /\s*(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy;
+
+/**
+ * The schedule of an expression such as `@every 1h30m`, or null for any other kind. Its fire times are the multiples of
+ * the interval since 1970, so that replicas agree on them whenever they start.
+ * @throws Error if the interval is invalid
+ */
+export function parseInterval(expression: unknown): ((afterMs: number) => number) | null {
+  if (typeof expression !== 'string' || !/^\s*@every/i.test(expression)) return null;
+  const text = expression.trim().slice('@every'.length);
+  const parts = [...text.matchAll(PART)];
+  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text)
+    throw new Error("an interval needs numbers with the units ms, s, m, h or d, as in '@every 90s' or '@every 1h30m'");
+  const ms = Math.round(parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * Number(UNIT_MS[unit]), 0));
+  if (ms < MIN_INTERVAL_MS || ms > MAX_INTERVAL_MS) throw new Error('an interval must be from 1s to 366d');
+  return (afterMs) => (Number.isFinite(afterMs) ? (Math.floor(afterMs / ms) + 1) * ms : Infinity);
+}
