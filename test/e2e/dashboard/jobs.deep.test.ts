@@ -56,5 +56,22 @@ it("shows groups, their failing partitions and cron jobs, and groups a group's l
   await ui.expectFitsNarrowWindow();
   await ui.field('Search jobs').fill('INV');
   await ui.expectRows('Cron jobs', [/^invoices /]);
+
+  await ui.goTo('Cluster');
+  await ui.shows('3 cron jobs need attention');
+  await ui.shows('1 partition group needs attention');
+  await ui.expectAccessible();
+  await ui.expectFitsNarrowWindow();
+
+  let callCount = 0;
+  await a.cron('nights', '@every 1s', () => (callCount += 1) === 1 && Promise.reject(new Error('no bank')), {
+    catchUp: 'all',
+    logger,
+  });
+  await ui.link('nights').click();
+  await ui.page.getByRole('button', { name: 'Dismiss…' }).click();
+  await ui.page.getByRole('button', { name: 'Dismiss', exact: true }).click();
+  await ui.shows('by dashboard');
+  expect((await a.job('nights').status())?.unresolved).toEqual([]);
   await ui.page.close();
 });

@@ -1,4 +1,4 @@
-import { controlNotesOf, warningsOf, type JobStatus } from '@latchkey/job-status';
+import { controlNotesOf, stateText, warningsOf, type JobStatus } from '@latchkey/job-status';
 import { useState, type ReactNode } from 'react';
 import { DataTable } from '../components/data-table.js';
 import { Paged } from '../components/listing.js';
@@ -21,7 +21,7 @@ export const schedulesOf = ({ schedules }: JobStatus): readonly string[] =>
   schedules.map(({ expression, timeZone }) => `${expression} ${timeZone}`);
 
 export const JOB_COLUMNS: Readonly<Record<string, (job: JobStatus) => ReactNode>> = {
-  State: ({ state, needsAttention }) => <StateTag state={state} needsAttention={needsAttention} />,
+  State: (job) => <StateTag state={stateText(job)} needsAttention={job.needsAttention} />,
   'Last run': ({ lastRun }) => (lastRun === null ? 'Never' : formatTime(lastRun.fireTimeMs)),
   Outcome: ({ lastRun: run }) =>
     run && (
@@ -80,7 +80,7 @@ export function CronPanel(): ReactNode {
           if (jobs.length === 0)
             return <Empty title="No cron jobs">Schedule one with latchkey.cron or @CronOnce.</Empty>;
           const found = jobs
-            .filter(({ name, state }) => name.toLowerCase().includes(search.toLowerCase()) || state === search)
+            .filter((job) => job.name.toLowerCase().includes(search.toLowerCase()) || stateText(job) === search)
             .sort((one, other) => Number(other.needsAttention) - Number(one.needsAttention));
           if (found.length === 0) return <Empty title="No matches" />;
           return (

@@ -1,4 +1,4 @@
-import { CronKeys, controlNotesOf, pauseJob, removeJob, resumeJob, warningsOf } from '@latchkey/job-status';
+import { CronKeys, controlNotesOf, dismissJob, pauseJob, removeJob, resumeJob, warningsOf } from '@latchkey/job-status';
 import type { ControlOptions, ControlStore, JobStatus } from '@latchkey/job-status';
 import { Button, Drawer, Group, Stack, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
@@ -20,7 +20,9 @@ import { useRun, type Report } from './use-run.js';
 
 const EFFECTS = {
   Pause: 'Its fire times are skipped until you resume it, also after deploys. A run that has started goes on.',
-  Resume: 'It follows its schedule again. With catchUp, the latest skipped fire time runs at once.',
+  Resume:
+    "It follows its schedule again. With catchUp, the latest skipped fire time runs at once, and with 'all' each of them.",
+  Dismiss: 'All of its failed and missed fire times stop being problems. They are not run.',
   Remove: 'This deletes its history and checkpoints, and cannot be undone. Take the job out of the service first.',
 };
 type Verb = keyof typeof EFFECTS;
@@ -35,12 +37,14 @@ export function JobDrawer({ name }: { readonly name: string }): ReactNode {
   const close = (): void => setDialog(null);
   const askToRun = mayWrite && !run.isPending ? (fireTimeMs: number) => setDialog({ verb: 'Run', fireTimeMs }) : null;
   useFocusRestore();
-  const buttons = ({ paused }: JobStatus, fireTimeMs: number | null): ReactNode => (
+  const buttons = ({ paused, unresolved }: JobStatus, fireTimeMs: number | null): ReactNode => (
     <Group gap="xs">
       <Button size="xs" disabled={askToRun === null} onClick={() => askToRun?.(fireTimeMs ?? Date.now())}>
         Run…
       </Button>
-      {([paused === null ? 'Pause' : 'Resume', 'Remove'] as const).map((verb) => (
+      {(
+        [paused === null ? 'Pause' : 'Resume', ...(unresolved?.length ? (['Dismiss'] as const) : []), 'Remove'] as const
+      ).map((verb) => (
         <Button key={verb} size="xs" variant="default" onClick={() => setDialog({ verb })}>
           {verb}…
         </Button>
@@ -112,6 +116,10 @@ function Status({ job, actions }: { readonly job: JobStatus; readonly actions: R
 }
 
 async function change(store: ControlStore, name: string, verb: Verb, options: ControlOptions): Promise<Report> {
+  if (verb === 'Dismiss') {
+    await dismissJob(store, name, options);
+    return { tone: 'good', title: 'Dismissed', text: '' };
+  }
   if (verb === 'Remove') {
     await removeJob(store, name, options);
     return { tone: 'good', title: 'Removed', text: '' };

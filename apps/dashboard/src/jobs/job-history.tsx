@@ -1,4 +1,4 @@
-import { detailsOf, timeText, type JobEvent } from '@latchkey/job-status';
+import { detailsOf, eventText, timeText, type JobEvent } from '@latchkey/job-status';
 import { Button, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { DataTable } from '../components/data-table.js';
@@ -9,7 +9,7 @@ import { Lines } from './lines.js';
 import { StateTag } from './state-tag.js';
 
 const COLUMNS: Readonly<Record<string, (event: JobEvent) => ReactNode>> = {
-  Event: (event) => <StateTag state={event.kind === 'run' ? event.outcome : event.kind} />,
+  Event: (event) => <StateTag state={eventText(event)} />,
   'Fire time': (event) =>
     'fireTimeMs' in event && <span title={timeText(event.fireTimeMs)}>{formatTime(event.fireTimeMs)}</span>,
   At: (event) =>
@@ -18,8 +18,10 @@ const COLUMNS: Readonly<Record<string, (event: JobEvent) => ReactNode>> = {
         {formatTime(event.startedAtMs)}
         {event.endedAtMs !== null && <Lines texts={[`for ${formatDuration(event.endedAtMs - event.startedAtMs)}`]} />}
       </div>
+    ) : 'atMs' in event ? (
+      formatTime(event.atMs)
     ) : (
-      'atMs' in event && formatTime(event.atMs)
+      event.dismissed && formatTime(event.dismissed.atMs)
     ),
   Instance: (event) => event.kind === 'run' && event.instance && <InstanceName {...event.instance} lease="" />,
   Details: (event) => <Lines texts={detailsOf(event)} />,

@@ -14,6 +14,8 @@ const TONES: Readonly<Record<string, Tone>> = {
   paused: 'accent',
   resumed: 'accent',
   removed: 'plain',
+  dismissed: 'plain',
+  retrying: 'warn',
   skipped: 'plain',
   inconsistent: 'warn',
 };
