@@ -67,7 +67,8 @@ export function checksStoreIdentity({ profile, faults }: Pick<SimulationPlan, 'p
 export const hasAuthentication = ({ profile }: SimulationPlan): boolean => profile === 'secure' || profile === 'fleet';
 
 /** Whether a cron job is the only load of one healthy node. */
-export const hasOnlyJobs = ({ profile }: SimulationPlan): boolean => profile === 'nightly' || profile === 'frequent';
+export const hasOnlyJobs = ({ profile }: SimulationPlan): boolean =>
+  ['nightly', 'frequent', 'periods'].includes(profile);
 
 /** Whether standbys meet one incident at a time, with default settings. Those of odd seeds overlap, and come with other faults. */
 export const hasSingleIncidents = ({ profile, seed }: Pick<SimulationPlan, 'profile' | 'seed'>): boolean =>
@@ -88,6 +89,7 @@ export const PROFILES = [
   'jobs',
   'nightly',
   'frequent',
+  'periods',
   'sole',
   'duplicates',
   'standbys',
@@ -117,6 +119,7 @@ const CLASSES_OF: Readonly<Record<Profile, readonly FaultClass[]>> = {
   jobs: SWARM_CLASSES.filter((name) => name !== 'burst'),
   nightly: [],
   frequent: [],
+  periods: [],
   sole: SWARM_CLASSES,
   duplicates: SWARM_CLASSES,
   // Its processes have incidents of their own.

@@ -7,12 +7,22 @@ import { runSimulator } from './run-simulator.js';
 const RUNS = [
   ...[1, 2, 3, 5].map((seed) => ({ profile: 'nightly', seed, seconds: 300 }) as const),
   ...[1, 2, 9, 11].map((seed) => ({ profile: 'frequent', seed, seconds: 150 }) as const),
+  ...[1, 2, 3].map((seed) => ({ profile: 'periods', seed, seconds: 80 }) as const),
   ...[1, 2].map((seed) => ({ profile: 'jobs', seed, seconds: 40 }) as const),
 ];
 /** Few seeds reach these mutants. */
 const FIRST_SEEDS: Record<string, number> = { 'dropped-night-not-shown': 47, 'save-fails-in-an-outage': 27 };
 const EVENTS = Object.entries({
-  job: ['rollback', 'rollback half way', 'schedule changes', 'grace ends', 'outage', 'clock steps', 'wrong clock'],
+  job: [
+    'rollback',
+    'rollback half way',
+    'schedule changes',
+    'grace ends',
+    'outage',
+    'clock steps',
+    'wrong clock',
+    'retries',
+  ],
   'job deploy': ['rolling', 'stop first', 'recreate'],
   'job shutdown': ['stop', 'pool', 'close'],
   'job release': ['throws', 'crashes', 'hangs', 'crash loop', 'disabled'],
@@ -32,6 +42,7 @@ const EVENTS = Object.entries({
   ],
   'job run': ['done', 'refused'],
   'job remove': ['done', 'refused'],
+  'job dismiss': ['done'],
   'job pause': ['done'],
   'job unlock': ['done'],
   once: ['succeeds', 'skips', 'fails'],
@@ -76,6 +87,13 @@ describe('simulated cron jobs and runOnce', () => {
       ['partition-save-not-fenced', 'frequent', /jobCheckpoints is broken\n.*was stored while/],
       ['save-fails-in-an-outage', 'frequent', /trueOutcomes is broken/],
       ['timeout-frees-the-lock', 'frequent', /(trueOutcomes|runExclusion) is broken/],
+      ['retry-count-forgotten', 'periods', /allowedStarts is broken/],
+      ['retry-without-delay', 'periods', /allowedStarts is broken/],
+      ['retry-not-noticed', 'periods', /owedRuns is broken/],
+      ['retry-alerts', 'periods', /trueProblems is broken/],
+      ['backlog-newest-first', 'periods', /keptPeriods is broken/],
+      ['success-hides-a-period', 'periods', /keptPeriods is broken/],
+      ['interval-from-the-start', 'periods', /(allowedStarts|everyPeriod|owedRuns|trueProblems) is broken/],
       ['once-not-checked-under-the-lock', 'nightly', /oneSuccess is broken\n.*has succeeded/],
       ['once-recorded-without-the-lock', 'nightly', /oneSuccess is broken\n.*without its lock/],
     ] as const),

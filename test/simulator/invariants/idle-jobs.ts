@@ -28,7 +28,9 @@ export class IdleJobs {
     const { nowMs, slackMs, isPaused, schedules, clusterWellSinceMs } = this.truth;
     const sinceMs = nowMs - AFTERMATH_MS;
     if (Math.max(this.causedAtMs, clusterWellSinceMs) > sinceMs) return;
-    const isDue = schedules.fireTimes(sinceMs, nowMs + slackMs).some(({ standing }) => standing !== 'former');
+    const isDue = schedules
+      .fireTimes(sinceMs, nowMs + slackMs)
+      .some(({ standing }) => standing !== 'former' || this.truth.policy.runsAll);
     if (isPaused || !isDue) this.report(`the ${isPaused ? 'paused' : 'idle'} job writes ${keys.join(', ')}`);
   }
 }

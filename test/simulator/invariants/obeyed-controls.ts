@@ -51,6 +51,8 @@ export class ObeyedControls {
   /** The latest fire time, or one that has not succeeded if all later ones have, or were skipped. */
   private isDefault({ fireMs }: Run, { atMs }: Request): boolean {
     const { schedules, slackMs, pauses, runs, clusterWellSinceMs } = this.truth;
+    // `keptPeriods` checks that it takes no fire time out of turn.
+    if (this.truth.policy.runsAll) return true;
     const isOpen = runs.findLast((run) => run.fireMs === fireMs)?.outcome !== 'succeeded';
     const isSkipped = (ms: number): boolean =>
       pauses.some(

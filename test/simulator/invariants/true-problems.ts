@@ -2,6 +2,7 @@ import type { JobProblem } from '@latchkey/job-status';
 import { PROMISED, textOf, type JobTruth, type Replica, type Run, type Shown } from '../jobs/job-truth.js';
 import type { Report } from './invariant.js';
 
+const RETRY_LAPSE_MS = 30_000;
 const BLOCKED_MS = 60_000;
 /** A function gets up to 10 s to return after it has lost its lock. */
 const STRAY_MS = 11_000;
@@ -79,16 +80,35 @@ function waitsForFunction(truth: JobTruth): Verdict {
 const covers = (success: Run, run: Run): boolean =>
   success.isOffSchedule ? success.fireMs === run.fireMs : success.fireMs >= run.fireMs;
 
+/** A failure needs no person while its retry waits, or once that has started. */
+function isRetried(truth: JobTruth, run: Run): boolean {
+  const atMs = truth.retryAtMs(run);
+  if (atMs === null) return false;
+  if (run === truth.claimedRun) return truth.isRetrySure && truth.nowMs < atMs + RETRY_LAPSE_MS - truth.slackMs;
+  return run.outcomeSinceMs <= (truth.chainOf(run).find(({ token }) => token > run.token)?.startedAtMs ?? 0);
+}
+
+/** False once the job has surely given up. An older replica takes the next fire time without noting that. */
+function mayBeRetried(truth: JobTruth, run: Run): boolean {
+  const next = truth.runs.find(({ token, isClaimed }) => isClaimed && token > run.token);
+  return (
+    truth.retryAtMs(run) !== null && (!next || next.fireMs === run.fireMs || next.replica.release.isOlder === true)
+  );
+}
+
 /** A later success of that or a later fire time resolves an outcome. An interruption also ends when it is resumed. */
-function unresolved({ runs, successes }: JobTruth, outcomes: readonly Run['outcome'][]): Verdict {
+function unresolved(truth: JobTruth, outcomes: readonly Run['outcome'][]): Verdict {
+  const { runs, successes, policy } = truth;
+  // `keptPeriods` checks these for each fire time.
+  if (policy.runsAll) return [false, runs.some((run) => outcomes.includes(run.outcome) && !isRetried(truth, run))];
   const open = runs.filter((run) => {
-    if (!outcomes.includes(run.outcome)) return false;
+    if (!outcomes.includes(run.outcome) || isRetried(truth, run)) return false;
     if (successes.some((each) => each.token > run.token && covers(each, run))) return false;
     return run.outcome !== 'interrupted' || !runs.some((each) => each.token > run.token && each.fireMs === run.fireMs);
   });
   // The manual leaves open whether a success that is reported late makes up for its own repeat.
   const isSure = (run: Run): boolean =>
-    !successes.some((each) => covers(each, run) && each.outcomeSinceMs > run.startedAtMs);
+    !mayBeRetried(truth, run) && !successes.some((each) => covers(each, run) && each.outcomeSinceMs > run.startedAtMs);
   return [open.some(isSure), open.length > 0];
 }
 

@@ -4,7 +4,7 @@ import { OUTAGES } from '../fleet/fleet-world.js';
 import type { Progress } from '../invariants/job-checkpoints.js';
 import { checkAbort } from '../invariants/true-outcomes.js';
 import type { AppProcess } from './app-process.js';
-import { JOB, KEYS, textOf, type Call } from './job-truth.js';
+import { JOB, KEYS, textOf, type Call, type Policy } from './job-truth.js';
 
 const STEPS = 6;
 const STEP_MS = [0, 100, 600, 1_200, 2_500];
@@ -14,7 +14,8 @@ const LOSSES = [...OUTAGES, 'LOCK_NOT_HELD', 'CLIENT_CLOSED'] as const;
 
 export function scheduleBilling(app: AppProcess, api: Latchkey): Promise<CronJob> {
   const { truth, note } = app.context;
-  const { timetable, timeoutMs, flaw } = app.release;
+  const { timetable, timeoutMs, flaw, isOlder } = app.release;
+  const { runsAll, retry }: Policy = isOlder ? {} : truth.policy;
   const log = (line: string): void => {
     // A stack has the paths of this machine.
     note('job log', `${app.name} ${line.split('\n')[0]}`);
@@ -22,7 +23,8 @@ export function scheduleBilling(app: AppProcess, api: Latchkey): Promise<CronJob
   };
   return api.cron(JOB, timetable.expression, (context: CronContext<Progress>) => observe(app, context), {
     timeZone: timetable.timeZone,
-    catchUp: truth.catchUp,
+    catchUp: runsAll ? 'all' : truth.catchUp,
+    ...(retry && { retry }),
     timeoutMs: timeoutMs ?? undefined,
     disabled: flaw === 'disabled',
     logger: { warn: log, error: log },
@@ -88,7 +90,8 @@ async function bill(app: AppProcess, context: CronContext<Progress>, call: Call)
     if (onAbort === 'throws') signal.throwIfAborted();
     if (onAbort === 'returns' && signal.aborted) return;
   }
-  if (flaw === 'throws') throw new Error('the billing failed');
+  const isFlaky = world.plan.profile === 'periods' && !world.areFaultsOver && random.chance(0.5);
+  if (flaw === 'throws' || isFlaky) throw new Error('the billing failed');
   if (flaw !== 'crashes' && flaw !== 'hangs') return;
   note(`job function ${flaw}`, app.name);
   if (flaw === 'crashes') app.kill();

@@ -4,7 +4,7 @@ import type { Deployment } from './deployment.js';
 import { KEYS, PROMISED } from './job-truth.js';
 import { POLL_MS, type JobWorld } from './job-world.js';
 import { OnCall } from './on-call.js';
-import { FREQUENT, HOUR_MS } from './timetables.js';
+import { HOUR_MS, NIGHTLY } from './timetables.js';
 
 /** A skip ends this long before the fastest clock reaches a fire time. */
 export const LEAD_MS = 2_000;
@@ -41,7 +41,7 @@ export class Episodes {
       if (truth.nowMs < truth.clusterWellSinceMs) continue;
       if (random.chance(0.5)) await this.until('the last events', () => this.busyCount === 0);
       if (this.busyCount === 0 && random.chance(0.08)) await this.outage();
-      else if (this.canSkip && random.chance(0.05)) await this.wrongClock();
+      else if (this.canSkip && world.plan.profile !== 'periods' && random.chance(0.05)) await this.wrongClock();
       await this.skip(random.chance(0.3) ? random.next() : 1);
     }
     await this.until('the last events', () => this.busyCount === 0 && this.deployment.isSteady);
@@ -52,6 +52,7 @@ export class Episodes {
       this.awaited = 'a success';
       await world.sleep(LEAD_MS);
     }
+    if (truth.policy.runsAll) await this.onCall.dismiss();
     await this.until('the problems to end', () => audit.shown?.status.needsAttention === false);
     await this.until('the callers of runOnce', () => this.context.once.isIdle);
     this.awaited = null;
@@ -70,7 +71,7 @@ export class Episodes {
 
   private get canSkip(): boolean {
     const { truth, timetables } = this.context;
-    return timetables !== FREQUENT && truth.nowMs >= truth.clusterWellSinceMs;
+    return timetables === NIGHTLY && truth.nowMs >= truth.clusterWellSinceMs;
   }
 
   private async anyEvent(): Promise<void> {
@@ -88,6 +89,7 @@ export class Episodes {
       [1, () => onCall.control(random.pick(['resume', 'remove']))],
       [2, () => this.unlockFrozen(this.victim(), KEYS.claim)],
       [2, () => this.migration()],
+      [truth.policy.runsAll ? 2 : 0, () => onCall.dismiss(random.shuffled(truth.runs)[0]?.fireMs)],
     ];
     this.busyCount += 1;
     audit.idle.caused();
@@ -181,6 +183,7 @@ export class Episodes {
       const isQueued = truth.queue.length > Number(open.some((run) => run === truth.holdingRun));
       const isChanging = !this.deployment.isSteady || truth.announced.some(({ isEnded }) => isEnded);
       const isAsked = this.busyCount > 0 || this.isUnlocking || audit.owed.isWaiting || truth.strays.length > 0;
+      if (Number(truth.retryAtMs(truth.claimedRun)) > truth.nowMs) busyAtMs = truth.nowMs;
       if (isRunning || isQueued || isChanging || isAsked) busyAtMs = truth.nowMs;
       return truth.nowMs > busyAtMs + QUIET_MS + truth.skewMs;
     });

@@ -4,6 +4,7 @@ import { checkPeriods } from '../invariants/every-period.js';
 import { IdleJobs } from '../invariants/idle-jobs.js';
 import type { Report } from '../invariants/invariant.js';
 import { JobCheckpoints } from '../invariants/job-checkpoints.js';
+import { KeptPeriods } from '../invariants/kept-periods.js';
 import { ObeyedControls } from '../invariants/obeyed-controls.js';
 import type { OneSuccess } from '../invariants/one-success.js';
 import { OwedRuns } from '../invariants/owed-runs.js';
@@ -27,6 +28,7 @@ export class JobAudit {
   readonly controls: ObeyedControls;
   readonly idle: IdleJobs;
   readonly owed: OwedRuns;
+  readonly periods: KeptPeriods;
   shown: Shown | null = null;
   /** Reading the status takes microtasks, so each step ends before the simulator's next event. */
   private steps = Promise.resolve();
@@ -38,6 +40,7 @@ export class JobAudit {
     this.checkpoints = new JobCheckpoints(as('jobCheckpoints'), truth);
     this.controls = new ObeyedControls(as('obeyedControls'), truth);
     this.idle = new IdleJobs(as('idleJobs'), truth);
+    this.periods = new KeptPeriods(as('keptPeriods'), truth);
     this.owed = new OwedRuns(as('owedRuns'), truth);
   }
 
@@ -117,6 +120,9 @@ export class JobAudit {
     };
     note(`job attempt ${attempt}`, textOf(run));
     checkStart(truth, run, attempt, as('allowedStarts'));
+    this.periods.started(run);
+    if (truth.chainOf(run).at(-1)?.outcome === 'failed') note('job retries');
+    if (replica.release.isOlder) note('job runs on 0.6');
     this.controls.started(run);
     this.checkpoints.started(run);
     truth.runs.push(run);
@@ -134,7 +140,8 @@ export class JobAudit {
     for (const { kind, message } of shown.status.problems)
       if (!before.some((each) => each.kind === kind)) note(`job shows ${kind}`, message);
     checkOutcomes(truth, shown, as('trueOutcomes'));
-    checkPeriods(truth, shown, as('everyPeriod'));
+    if (truth.policy.runsAll) this.periods.check(shown);
+    else checkPeriods(truth, shown, as('everyPeriod'));
     checkProblems(truth, shown, as('trueProblems'));
   }
 }

@@ -14,8 +14,12 @@ export const PROMISED = { attempts: 3, lostLocks: 10, missedMs: 5_000, stuckMs: 
 /** How long a healthy replica may take to tell a healthy cluster something. */
 export const REPORT_MS = 250;
 
+export type Policy = { readonly runsAll?: boolean; readonly retry?: Record<'attempts' | 'backoffMs', number> };
+
 export type Release = {
   readonly version: number;
+  /** It has the SDK of 0.6, and so none of the `Policy`. */
+  readonly isOlder?: boolean;
   readonly timetable: Timetable;
   readonly timeoutMs: number | null;
   readonly flaw: 'throws' | 'crashes' | 'hangs' | 'crash loop' | 'disabled' | null;
@@ -85,9 +89,10 @@ export const isUnfinished = ({ outcome }: Run): boolean => outcome === 'crashed'
 
 /** A run that was repeated before it could report its end has used an attempt too. */
 export const crashCountOf = (chain: readonly Run[]): number =>
-  chain.filter(
-    ({ outcome, formerOutcomes }) => outcome !== 'interrupted' && [outcome, ...formerOutcomes].includes('crashed'),
-  ).length;
+  chain.filter(({ outcome, formerOutcomes, outcomeSinceMs }, index) => {
+    const isLate = outcome !== 'interrupted' && outcomeSinceMs > (chain[index + 1]?.startedAtMs ?? Infinity);
+    return outcome === 'crashed' || (isLate && formerOutcomes.includes('crashed'));
+  }).length;
 
 export class JobTruth {
   readonly keys: StoredKeys = new StoredKeys();
@@ -110,6 +115,7 @@ export class JobTruth {
     readonly catchUp: boolean,
     /** How far a replica's clock may be off. */
     readonly skewMs: number,
+    readonly policy: Policy = {},
   ) {
     this.slackMs = skewMs + 2 * REPORT_MS;
     this.schedules = new ScheduleSpans(this.slackMs);
@@ -183,6 +189,30 @@ export class JobTruth {
   /** The runs that share their attempts with this one. */
   chainOf({ fireMs, request }: Run): readonly Run[] {
     return this.runs.filter((each) => each.fireMs === fireMs && each.request === request);
+  }
+
+  /** When this run's retry is due, if it has one left. A run on an older replica starts the count again. */
+  retryAtMs(run: Run | undefined): number | null {
+    const { retry } = this.policy;
+    if (!retry || run?.outcome !== 'failed' || run.request !== null || run.replica.release.isOlder) return null;
+    const chain = this.chainOf(run).filter(({ token }) => token <= run.token);
+    const counted = chain.slice(chain.findLastIndex(({ replica }) => replica.release.isOlder) + 1);
+    // A failure that is reported after its repeat has started was repeated as a crash.
+    const { length } = counted.filter(
+      (each, index) =>
+        each.outcome === 'failed' && each.outcomeSinceMs <= (counted[index + 1]?.startedAtMs ?? Infinity),
+    );
+    return length < retry.attempts ? Number(run.call?.endedAtMs) + retry.backoffMs * 2 ** (length - 1) : null;
+  }
+
+  /** Whether the last run has a retry that no fire time can have ended. */
+  get isRetrySure(): boolean {
+    const { claimedRun: run, schedules, nowMs, slackMs, policy } = this;
+    const atMs = this.retryAtMs(run);
+    if (run === undefined || atMs === null) return false;
+    const untilMs = Math.max(nowMs, atMs) + 2 * slackMs;
+    const isOvertaken = !policy.runsAll && schedules.fireTimes(run.fireMs, untilMs).length > 0;
+    return !isOvertaken && run.outcomeSinceMs < Number(run.call?.endedAtMs) + REPORT_MS;
   }
 
   forget(): void {

@@ -9,13 +9,21 @@ import { Calendar } from './calendar.js';
 import { Deployment } from './deployment.js';
 import { Episodes, LEAD_MS } from './episodes.js';
 import { JobAudit } from './job-audit.js';
-import { JobTruth } from './job-truth.js';
+import { JobTruth, type Policy } from './job-truth.js';
 import { POLL_MS, type JobWorld } from './job-world.js';
-import { CLOCK_CHANGES, DAY_MS, FREQUENT, NIGHTLY, timeOf } from './timetables.js';
+import { OLDER } from './older-sdk.js';
+import { CLOCK_CHANGES, DAY_MS, FREQUENT, INTERVALS, NIGHTLY, timeOf, type Timetable } from './timetables.js';
 
 const SKEWS_MS = [0, 0, 300, 2_000];
+const RETRY = { attempts: 3, backoffMs: 1_500 };
+const POLICIES: readonly Policy[] = [{ runsAll: true }, { retry: RETRY }, { runsAll: true, retry: RETRY }];
 
-/** The workload of the profiles `jobs`, `nightly` and `frequent`: a service with one cron job, which also calls `runOnce`. */
+function timetablesOf(profile: string, random: Random): readonly Timetable[] {
+  if (profile === 'nightly' || (profile !== 'frequent' && random.chance(0.4))) return NIGHTLY;
+  return profile === 'periods' && OLDER.sdk === null ? [...FREQUENT.slice(1, 3), ...INTERVALS] : FREQUENT;
+}
+
+/** The workload of the profiles `jobs`, `nightly`, `frequent` and `periods`: a service with one cron job, which also calls `runOnce`. */
 export class Jobs {
   private readonly context: JobWorld;
   private readonly deployment: Deployment;
@@ -24,11 +32,12 @@ export class Jobs {
   constructor({ world, network }: ClientWorld, newClient: NewClient) {
     const { seed, profile, faults } = world.plan;
     const random = new Random(seed, profile);
-    const timetables = profile === 'nightly' || (profile === 'jobs' && random.chance(0.4)) ? NIGHTLY : FREQUENT;
+    const timetables = timetablesOf(profile, random);
     const timetable = random.pick(timetables);
     const firstMs = timetable.next(random.pick(CLOCK_CHANGES) - random.between(1, 5) * DAY_MS);
     const calendar = new Calendar(world, firstMs - 3 * LEAD_MS);
-    const truth = new JobTruth(calendar, random.chance(0.7), random.pick(SKEWS_MS));
+    const policy = profile === 'periods' ? random.pick(POLICIES) : {};
+    const truth = new JobTruth(calendar, policy.runsAll ?? random.chance(0.7), random.pick(SKEWS_MS), policy);
     if (profile !== 'jobs' && Object.keys(faults).every((name) => name === 'tinySteps'))
       truth.clusterWellSinceMs = truth.nowMs + 2 * LEAD_MS;
     const as = (invariant: string) => (message: string) => world.violate({ invariant, message });

@@ -37,6 +37,12 @@ export class OnCall {
     controls.ended(control, await this.command(name, (api) => api.job(JOB)[name]({ comment: control.comment })));
   }
 
+  async dismiss(fireMs?: number): Promise<void> {
+    const fireTime = fireMs === undefined ? undefined : new Date(fireMs);
+    const comment = this.context.audit.periods.dismissing(fireMs);
+    await this.command('dismiss', (api) => api.job(JOB).dismiss({ fireTime, comment }));
+  }
+
   /** Deletes the holder's queue entry, so that a late request cannot hit another holder. */
   async unlock(lock: string): Promise<void> {
     const [holder] = this.context.truth.keys.queueOf(lock);

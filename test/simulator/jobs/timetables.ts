@@ -81,3 +81,9 @@ export const FREQUENT: readonly Timetable[] = [
   everySeconds(30, 0),
   everySeconds(30, 22),
 ];
+
+/** Neither divides a minute, so no cron expression has their fire times. */
+export const INTERVALS: readonly Timetable[] = [14, 45].map((seconds) => ({
+  ...everySeconds(seconds, 0),
+  expression: `@every ${seconds}s`,
+}));

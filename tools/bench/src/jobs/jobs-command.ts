@@ -9,20 +9,22 @@ import { ProcessCluster } from '../cluster/process-cluster.js';
 import { listOf } from '../option-parsers.js';
 import { summarize } from '../statistics.js';
 import { distantSchedule, fillJobs, JOBS } from './job-fleet.js';
+import { bytesPerRun } from './run-writes.js';
 import { measureScrapes, PARTITIONS } from './scrapes.js';
 
-const PARTS = ['run', 'resume', 'idle', 'scrape'] as const;
+const PARTS = ['run', 'resume', 'writes', 'idle', 'scrape'] as const;
 const ROUNDS = 10;
 /** Longer than any interval at which a job checks something. */
 const IDLE_MS = 65_000;
 const START_TARGET_MS = 1_000;
 const STALL_TARGET_MS = 20;
+const WRITES_TARGET_BYTES = 1_500;
 const PATIENCE_MS = 60_000;
 
 export function jobsCommand(): Command {
   return new Command('jobs')
     .description(
-      'requested and resumed runs, idle jobs, and scrapes; about 4 minutes, and exits with 1 if one misses its target',
+      'requested and resumed runs, the writes of a run, idle jobs, and scrapes; about 5 minutes, and exits with 1 if one misses its target',
     )
     .option('--only <parts>', PARTS.join(', '), listOf(PARTS), PARTS)
     .action(async ({ only }: { readonly only: readonly (typeof PARTS)[number][] }) => {
@@ -35,6 +37,13 @@ export function jobsCommand(): Command {
         report('from the start of "jobs --run" to the function', await runDelays(client, endpoints), START_TARGET_MS);
       if (only.includes('resume'))
         report('from stop() to the resumed run', await resumeDelays(client, endpoints), START_TARGET_MS);
+      if (only.includes('writes')) {
+        const [whole, bytes] = await Promise.all([bytesPerRun(endpoints, false), bytesPerRun(endpoints, true)]);
+        console.log(
+          `a run writes ${whole} bytes, and ${bytes} with compactHistory; the target is ${WRITES_TARGET_BYTES}`,
+        );
+        if (bytes > WRITES_TARGET_BYTES) process.exitCode = 1;
+      }
       if (!only.includes('idle') && !only.includes('scrape')) return;
       await fillJobs(client);
       if (only.includes('idle')) await measureIdle(client);
