@@ -3,6 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { launchNode, type NodePlace } from '../../../../test/support/launcher/nodes.js';
 import type { Program } from '../../../../test/support/launcher/program.js';
+import { Pooler } from '../../../../test/support/poolers.js';
 import { waitFor } from '../../../../test/support/wait-for.js';
 import { startEmbeddedPostgres, type EmbeddedPostgres } from '../../../../apps/cli/src/postgres/embedded-postgres.js';
 import { withRuntimeSettings } from '../../../../apps/cli/src/supervisor/node-runtime.js';
@@ -25,6 +26,9 @@ export class ClusterMember {
   readonly unaskedEnds: UnaskedEnd[] = [];
   /** The member whose Postgres this one uses instead of its own. */
   storeOwner: ClusterMember | null = null;
+  hasPooler = false;
+  /** It outlives restarts of its Postgres. */
+  private pooler: Pooler | null = null;
   private node: Program | null = null;
   /** Null while it is down. */
   private postgres: EmbeddedPostgres | null = null;
@@ -67,7 +71,11 @@ export class ClusterMember {
       `the Postgres of ${this.place.id}`,
       async () => (this.ending === null ? this.startedPostgres() : 'ended'),
       POSTGRES_START_LIMIT_MS,
-    );
+    ).then(async (outcome) => {
+      if (outcome === 'started' && this.hasPooler)
+        this.pooler ??= await Pooler.pgbouncer(this.databaseUrl, { folder: this.directory });
+      return outcome;
+    });
     this.postgresStart = start.catch(() => undefined);
     if ((await start) === 'ended') throw new Error(`${this.place.id} has ended`);
   }
@@ -96,7 +104,7 @@ export class ClusterMember {
     this.shallRun = true;
     const store = this.isEmbedded
       ? { LATCHKEY_DATA_DIR: this.storeDirectory }
-      : { LATCHKEY_DATABASE_URL: this.databaseUrl };
+      : { LATCHKEY_DATABASE_URL: (this.storeOwner ?? this).pooler?.url ?? this.databaseUrl };
     const node = launchNode(withRuntimeSettings({ ...this.place.settings, ...this.settings, ...store }), {
       nodeFlags: ['--enable-source-maps', '--import', builtFile(PROBE), ...this.nodeFlags],
       logFile: join(this.directory, 'node.log'),
@@ -154,6 +162,7 @@ export class ClusterMember {
     await this.endNode('SIGKILL');
     // One that is only half there cannot be killed, and would stay.
     await this.postgresStart;
+    await this.pooler?.[Symbol.asyncDispose]();
     await this.killPostgres();
   }
 

@@ -20,6 +20,8 @@ export type ClusterOptions = {
   readonly storage?: StorageKind;
   /** Three processes of one node on one Postgres, instead of three nodes. */
   readonly hasStandbys?: boolean;
+  /** Puts pgbouncer, in transaction mode, in front of each Postgres. */
+  readonly hasPooler?: boolean;
   /** LATCHKEY_… variables for all nodes. */
   readonly settings?: Readonly<Record<string, string>>;
 };
@@ -48,6 +50,7 @@ export class ProcessCluster extends Cluster implements AsyncDisposable {
     storage = 'postgres',
     settings = {},
     hasStandbys = false,
+    hasPooler = false,
   }: ClusterOptions = {}): Promise<ProcessCluster> {
     if (ProcessCluster.isOver) throw new Error('no cluster is started any more');
     const places = await Promise.all((hasStandbys ? PROCESS_IDS : nodeIds(NODES)).map(placeNode));
@@ -67,6 +70,7 @@ export class ProcessCluster extends Cluster implements AsyncDisposable {
     const nodeFlags = process.env['BENCH_NODE_FLAGS']?.split(' ').filter((flag) => flag !== '') ?? [];
     const members = places.map((place) => new ClusterMember(place, join(directory, place.id), shared, nodeFlags));
     if (hasStandbys) for (const member of members.slice(1)) member.storeOwner = members[0] ?? null;
+    for (const member of members) member.hasPooler = hasPooler;
     const cluster = new ProcessCluster(
       directory,
       new Map(members.map((member) => [member.place.id, member])),

@@ -1,5 +1,6 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { rest, type Tally } from './tally.js';
+import { workWithTimers } from './timed-work.js';
 
 const KEYS = 50;
 const PADDING = 'x'.repeat(200);
@@ -50,6 +51,7 @@ export async function joinServices(client: Latchkey, tally: Tally): Promise<() =
 export function workForever(client: Latchkey, endpoints: readonly string[], tally: Tally): Promise<unknown> {
   const contend = contender(client, tally);
   return Promise.all([
+    workWithTimers(client, tally),
     tally.repeat('new lock', 500, (round) => client.lock(`new/${round}`).run(() => undefined, { waitMs: WAIT_MS })),
     tally.repeat('contended lock', 3_000, () => Promise.all([contend(), contend()])),
     tally.repeat('put and get', 700, async (round) => {

@@ -8,7 +8,12 @@ import { listOf, positiveNumber } from '../option-parsers.js';
 import { probeFlags } from './readings.js';
 import { SoakRun, type SoakPlan } from './soak-run.js';
 
-type SoakOptions = { readonly minutes: number; readonly only: readonly string[]; readonly out?: string };
+type SoakOptions = {
+  readonly minutes: number;
+  readonly only: readonly string[];
+  readonly pooler?: boolean;
+  readonly out?: string;
+};
 
 /** Three nodes, and three processes on one Postgres. Each gets the same work, at the same time. */
 const DEPLOYMENTS: readonly string[] = ['nodes', 'standbys'];
@@ -21,6 +26,7 @@ export function soakCommand(): Command {
     .description('hours of mixed work with faults, and the slopes of memory, descriptors, store size and latency')
     .option('--minutes <count>', 'of work; a short run samples and kills more often', positiveNumber, 120)
     .option('--only <deployments>', DEPLOYMENTS.join(', '), listOf(DEPLOYMENTS), DEPLOYMENTS)
+    .option('--pooler', 'reach each Postgres through pgbouncer in transaction mode')
     .option('--out <folder>', 'for the report, samples and logs (default: a new temporary one)')
     .addHelpText('after', '\nShort form: --minutes 5')
     .action(async (options: SoakOptions) => {
@@ -32,6 +38,7 @@ export function soakCommand(): Command {
 async function soak({
   minutes,
   only,
+  pooler = false,
   out = mkdtempSync(join(tmpdir(), 'latchkey-soak-')),
 }: SoakOptions): Promise<boolean> {
   mkdirSync(out, { recursive: true });
@@ -44,7 +51,9 @@ async function soak({
   const flags = [process.env['BENCH_NODE_FLAGS'] ?? '', ...probeFlags(plan.probeFolder, plan.sampleMs)];
   process.env['BENCH_NODE_FLAGS'] = flags.join(' ');
   const names = DEPLOYMENTS.filter((name) => only.includes(name));
-  const results = await Promise.all(names.map((name) => soakDeployment({ ...plan, name, out: join(out, name) })));
+  const results = await Promise.all(
+    names.map((name) => soakDeployment({ ...plan, name, out: join(out, name) }, pooler)),
+  );
   rmSync(plan.probeFolder, { recursive: true, force: true });
   for (const [index, name] of names.entries())
     console.log(`${name}: ${results[index] === true ? 'passed' : 'NOT PASSED'}`);
@@ -52,7 +61,7 @@ async function soak({
 }
 
 /** Never rejects, so that the other deployment goes on, and ends its servers. */
-async function soakDeployment(plan: SoakPlan): Promise<boolean> {
+async function soakDeployment(plan: SoakPlan, hasPooler: boolean): Promise<boolean> {
   const { name, out } = plan;
   const stop = new AbortController();
   // Each loop and each client process listens to it.
@@ -60,7 +69,11 @@ async function soakDeployment(plan: SoakPlan): Promise<boolean> {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());
   try {
     mkdirSync(out, { recursive: true });
-    await using cluster = await ProcessCluster.start({ settings: SETTINGS, hasStandbys: name === 'standbys' });
+    await using cluster = await ProcessCluster.start({
+      settings: SETTINGS,
+      hasStandbys: name === 'standbys',
+      hasPooler,
+    });
     console.log(`process ${process.pid} updates ${join(out, 'report.txt')} after each sample`);
     const { isPassed, report } = await new SoakRun(cluster, plan, stop).run();
     console.log(`${report}\n`);

@@ -14,6 +14,7 @@ import { probeFlags, readLatencies, readNode, readProcess, readStore } from './r
 import { describeSamples, idleKinds, type Reading, type Sample } from './soak-report.js';
 import { standbyFaults } from './standby-faults.js';
 import { rest, Tally } from './tally.js';
+import { TIMED_KINDS } from './timed-work.js';
 
 export type SoakPlan = {
   readonly name: string;
@@ -31,7 +32,7 @@ type Strike = { readonly minute: number; readonly fromMs: number; text: string; 
 const KINDS = [
   'new lock', 'contended lock', 'put and get', 'delete', 'lease', 'run once', 'cron', 'election', 'partition start',
   'checkpoint', 'short watch', 'watch event', 'sync', 'sync with roll-out', 'live change', 'short client',
-  'closed visitor', 'killed visitor', 'counter', 'long hold', ...CRON_KINDS,
+  'closed visitor', 'killed visitor', 'counter', 'long hold', ...CRON_KINDS, ...TIMED_KINDS,
 ];
 const CRON_REPLICAS = 3;
 const RECOVERY_LIMIT_MS = 120_000;
