@@ -1,6 +1,5 @@
 // Finds the synced values that services do not get because of a later layer. Only the node knows which keys other folders have synced.
-import { isDeepStrictEqual } from 'node:util';
-import { isFolder, keysAbove } from '@latchkey/config/jobs';
+import { isFolder, isSameJson, keysAbove } from '@latchkey/config/jobs';
 import type { LayerOverrides } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { ChangedNames, prefixRange, type Reader } from '@latchkey/state-machine';
@@ -98,7 +97,7 @@ function* shadowedKeys({ files }: Scene, views: readonly View[]): Steps<LayerOve
     });
     const visit = function* (key: string, value: unknown, old: unknown): Steps {
       const by = yield* hidersOf(reading, key, value);
-      if (by.length > 0) found.push({ path: `${namespace}/${key}`, by, isChanged: !isDeepStrictEqual(value, old) });
+      if (by.length > 0) found.push({ path: `${namespace}/${key}`, by, isChanged: !isSameJson(value, old) });
       else if (isFolder(value) && hasKeysBelow(reading, key))
         for (const name of Object.keys(value).filter((each) => !each.includes('/')))
           yield* visit(`${key}/${name}`, value[name], isFolder(old) ? old[name] : undefined);
