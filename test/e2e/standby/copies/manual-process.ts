@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ProcessState, RosterView } from '@latchkey/replica';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
-import { CopyWatch, PostgresRoster } from '@latchkey/storage-postgres';
+import { CopyWatch, PostgresPreview, PostgresRoster } from '@latchkey/storage-postgres';
 import { expect, onTestFinished, vi } from 'vitest';
 import { createLoggers } from '../../../../apps/server/src/logging/part-logger.js';
 import { buildNode, type BuiltNode } from '../../../../apps/server/src/node-process.js';
@@ -45,7 +45,7 @@ export class ManualProcess {
     const settings = (this.settings = readSettings({ ...own, ...variables }));
     this.loggers = createLoggers({ nodeId: settings.nodeId, levels: settings.logLevels });
     vi.stubEnv('XDG_STATE_HOME', machine);
-    this.guard = new CopyGuard(settings, this.loggers, { CopyWatch: ImpatientWatch });
+    this.guard = new CopyGuard(settings, this.loggers, { CopyWatch: ImpatientWatch, PostgresPreview });
     this.roster = new PostgresRoster({ ...settings, url, copies: this.guard.watch });
     onTestFinished(() => this.stop().finally(() => vi.unstubAllEnvs()));
   }
