@@ -127,7 +127,12 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
       rwLock: { args: ['a', {}], options: LOCK },
       semaphore: { args: ['a', { permits: 2 }], options: { ...LOCK, permits: 2 }, needs: ['permits'] },
       lockAll: { args: [['a', 'b'], {}], options: LOCK },
-      timedLock: { args: [['a', 'b'], TIMED], options: TIMED, needs: ['ttlMs'] },
+      timedLock: {
+        args: [['a', 'b'], TIMED],
+        options: TIMED,
+        alsoTakes: (place, value) => place === 0 && typeof value === 'string',
+        needs: ['ttlMs'],
+      },
       locks: { args: ['a'], alsoTakes: optionalFirst },
       listLocks: { args: ['a', {}], options: CONSISTENCY, enums, alsoTakes: optionalFirst },
       election: { args: ['a'], alsoTakes: numberAsKey },

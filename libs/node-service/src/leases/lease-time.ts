@@ -13,7 +13,7 @@ import { schedulerOf } from '@latchkey/scheduler';
 const SHORTENS_SESSION =
   'ttlMs: this lease is the session of an SDK client, which relies on its TTL; for a timed lock, use its holdId';
 
-const STEP_COST_MS = 0.05;
+const STEP_COST_MS = 0.2;
 
 /** A frame may have a thousand of these requests, which would otherwise all go on in one turn. */
 const admitted = (clock: Clock): Promise<void> =>
@@ -54,6 +54,7 @@ export async function holdInfo(
   { guard }: Call,
 ): Promise<ResultOf<'holdInfo'>> {
   const id = leaseId(request.id);
+  await admitted(clock);
   await requireUpgrade('a timed lock', BEHAVIOURS.timedLocks);
   await readBarrier();
   await admitted(clock);

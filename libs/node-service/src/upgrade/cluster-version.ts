@@ -19,7 +19,13 @@ const POLL_MS = 20;
 const ANNOUNCEMENT_WAIT_MS = 1_000;
 const RAISE_WAIT_MS = 5_000;
 /** The highest cluster version of each release that lacks a later one. */
-const NEWEST_VERSIONS = { '0.2.': BEHAVIOURS.clusterVersion, '0.3.': BEHAVIOURS.fleet };
+const NEWEST_VERSIONS = {
+  '0.2.': BEHAVIOURS.clusterVersion,
+  '0.3.': BEHAVIOURS.fleet,
+  '0.4.': BEHAVIOURS.plans,
+  '0.5.': BEHAVIOURS.plans,
+  '0.6.': BEHAVIOURS.sources,
+};
 
 export const isTooOld = (build: string, clusterVersion: number): boolean =>
   Object.entries(NEWEST_VERSIONS).some(([release, newest]) => build.startsWith(release) && clusterVersion > newest);

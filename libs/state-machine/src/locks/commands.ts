@@ -25,6 +25,8 @@ import { executeTimedEnd } from './timed-holds.js';
 const QUEUE_SPACES = ['locks', 'elections'] as const satisfies readonly QueueSpace[];
 /** Walking past this many waiters in a queue costs about as much as writing one record. */
 const WAITERS_PER_WORK = 100;
+/** A timed hold also has a lease, an entry row and a line in the history. */
+const HOLD_WORK = 3;
 
 /** Leaving needs only the lease, so a holder that has lost its permission on the lock can still release it. */
 const needsOfLeave = ({ leaseId }: CommandOf<'queueLeave' | 'lockLeave' | 'timedEnd'>): readonly Need[] => [
@@ -125,7 +127,7 @@ export const LOCK_COMMANDS: CommandTable<'queueEnter' | 'queueLeave' | 'queueEvi
       return { type: 'timedEnter', leaseId, caller, terms, chain, names, wait, value, holdId: source.leaseId() };
     },
     execute: executeLockEnter,
-    work: workOfEnter,
+    work: (command, state) => HOLD_WORK + workOfEnter(command, state),
   },
   timedEnd: {
     tag: 35,
@@ -135,7 +137,7 @@ export const LOCK_COMMANDS: CommandTable<'queueEnter' | 'queueLeave' | 'queueEvi
     encode: (sink, { leaseId }) => sink.leaseId(leaseId),
     decode: (source) => ({ type: 'timedEnd', leaseId: source.leaseId() }),
     execute: (context, command) => new Unfinished(executeTimedEnd(context, command)),
-    work: workOfEnd,
+    work: (command, state) => HOLD_WORK + workOfEnd(command, state),
   },
   lockLeave: {
     tag: 33,

@@ -16,7 +16,7 @@ export function historyTable(holds: readonly LockHold[]): string {
       { heading: 'END', cell: (hold) => (hold.endReason ?? 'still held') + timedText(hold) },
       { heading: 'MODE', cell: ({ mode, weight }) => (weight === undefined ? mode : `weight ${weight}`) },
       { heading: 'TOKEN', cell: ({ fencingToken }) => String(fencingToken), align: 'right' },
-      { heading: 'LEASE', cell: ({ lease }) => lease },
+      { heading: 'LEASE', cell: ({ holdId, lease }) => holdId ?? lease },
       { heading: 'OWNER', cell: ({ owner }) => (owner === null ? '-' : JSON.stringify(owner)) },
       INSTANCE_COLUMN,
     ],

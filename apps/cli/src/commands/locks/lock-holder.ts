@@ -56,7 +56,7 @@ function currentHolder(latchkey: Latchkey, name: string): Promise<Holder | null>
 
 function heldBy(holder: Holder | null): string {
   if (holder === null) return 'held by another client';
-  const who = holder.owner === null ? `lease ${holder.lease}` : JSON.stringify(holder.owner);
+  const who = holder.owner === null ? `lease ${holder.holdId ?? holder.lease}` : JSON.stringify(holder.owner);
   const { instance = null } = holder;
   const where = instance === null ? '' : ` (${instanceText(instance)})`;
   const since = formatDuration(holder.sinceMs);

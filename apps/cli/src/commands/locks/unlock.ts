@@ -16,6 +16,7 @@ type UnlockFlags = { readonly fencingToken?: number; readonly election?: true };
 type Queue = { readonly kind: 'lock' | 'election'; readonly name: string };
 type Holder = {
   readonly lease: string;
+  readonly holdId?: string;
   readonly fencingToken: number;
   readonly sinceMs: number;
   readonly owner?: unknown;
@@ -71,8 +72,8 @@ async function evict(options: HttpOptions, queue: Queue, { fencingToken }: Holde
   }
 }
 
-function describe({ lease, fencingToken, sinceMs, owner = null, instance = null }: Holder): string {
-  const who = owner === null ? `lease ${lease}` : JSON.stringify(owner);
+function describe({ lease, holdId, fencingToken, sinceMs, owner = null, instance = null }: Holder): string {
+  const who = owner === null ? `lease ${holdId ?? lease}` : JSON.stringify(owner);
   const where = instance === null ? '' : `${instanceText(instance)}, `;
   return `${who} (${where}token ${fencingToken}, for ${formatDuration(sinceMs)})`;
 }

@@ -1,10 +1,13 @@
 import { inBackground } from '../../background.js';
 import type { Around } from '../../diagnostics/events.js';
-import { LockNotHeldError } from '../../errors/latchkey-error.js';
+import { hasCode, LockNotHeldError } from '../../errors/latchkey-error.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { leaseDeadlineMs } from '../../session/lease-deadline.js';
 import type { SuspendDetector } from '../../session/suspend-detector.js';
 import type { HoldRequests, HoldTime } from './hold-requests.js';
+
+const EXTENDED_TOO_LATE =
+  'was extended only after its signal had aborted; the cluster still has the hold, so call release() or resume(id)';
 
 export type HoldFacts = { readonly id: string; readonly name: string; readonly fencingToken: number };
 
@@ -85,7 +88,10 @@ export class HoldState {
       this.assertHeld();
       // A shorter TTL can take effect although no response arrives.
       if (ttlMs !== undefined) this.#limitTo(ttlMs);
-      this.#follow(await this.parts.requests.extend(this.id, { ttlMs, revision: this.#time.revision }));
+      const time = await this.parts.requests.extend(this.id, { ttlMs, revision: this.#time.revision });
+      if (time !== null && hasCode(this.#loss, 'LOCK_NOT_HELD') && this.#loss.details['reason'] === 'expired')
+        throw new LockNotHeldError(`${this.name} ${EXTENDED_TOO_LATE}`, { details: this.#loss.details });
+      this.#follow(time);
       this.assertHeld();
     });
   }

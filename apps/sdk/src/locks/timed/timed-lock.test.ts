@@ -80,6 +80,20 @@ describe('a timed hold', () => {
     expect(signal.reason).toMatchObject({ details: { reason: 'ended' } });
   });
 
+  it('says that it still runs if an extension is confirmed after its signal has aborted', async () => {
+    const { cluster, a, pass } = await start();
+    const hold = await a.timedLock('cart', { ttlMs: 900 }).acquire();
+    await cluster.partition(a);
+    const extended = hold.extend({ ttlMs }).catch(String);
+    await pass(800);
+    await cluster.restart('n1');
+    await pass(100);
+    await cluster.heal();
+    await pass(1_000);
+    expect(await extended).toContain('call release() or resume(id)');
+    expect(await cart(a).resume(hold.id)).not.toBeNull();
+  });
+
   it('belongs to its identity', async () => {
     const cluster = await startVirtualCluster({ nodes: 1, auth: true });
     const grants = [{ permission: 'lock', resource: 'lock', name: 'cart' }] as const;
