@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { fillStore, FREQUENT_CHECKPOINTS, narrowLink } from '../../e2e/standby/long-load.js';
 import { PairProcess } from '../../e2e/standby/pair.js';
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
-import type { Variables } from '../../support/launcher/program.js';
+import { Program, type Variables } from '../../support/launcher/program.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { Pooler } from '../../support/poolers.js';
 import { queryOnce } from '../../support/postgres.js';
@@ -88,6 +88,43 @@ describe('a load that outlasts the TTL', () => {
     const { active, standby, options, expectKept } = await startFilled(database.url);
     await expectKept([await connect(options)], () => active.program.stop('SIGKILL'));
     expect(standby.program.output).toContain('raised the revision and kept the leases');
+  });
+
+  it('keeps a lock while a single process reloads for such a jump', async () => {
+    const database = await createManagedDatabase();
+    const link = await narrowLink(database.url);
+    const sole = await PairProcess.start(link.url, FREQUENT_CHECKPOINTS);
+    await using client = await connect({ endpoints: [sole.url] });
+    await fillStore(client, database.url);
+    const lock = await client.lock('held').acquire();
+    // What a failover without a loss looks like.
+    sole.program.child.kill('SIGSTOP');
+    await queryOnce(
+      database.url,
+      `UPDATE latchkey.origin SET server = 'the former primary';
+       SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = user AND pid <> pg_backend_pid()`,
+    );
+    sole.program.child.kill('SIGCONT');
+    await sole.program.printed(RENEWING);
+    await sleep(TTL_MS);
+    expect(sole.isActive).toBe(false);
+    link.widen();
+    expect((await client.lock('next').acquire()).fencingToken).toBeGreaterThan(2 ** 32);
+    expect(lock.signal.reason).toBeUndefined();
+  });
+
+  it('keeps the lock of the Python example', { tags: ['python3'] }, async () => {
+    const { active, options, expectKept } = await startFilled((await createManagedDatabase()).url);
+    const script = `from latchkey import Client
+with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python") as lock:
+    input("held\\n")
+    lock.check()`;
+    const holder = new Program('python3', ['-Buc', script], { cwd: 'examples/python', stdio: 'pipe' });
+    onTestFinished(async () => void (await holder.stop('SIGKILL')));
+    await holder.printed(/held/);
+    await expectKept([], () => active.program.stop('SIGKILL'));
+    holder.child.stdin?.end('\n');
+    expect(await holder.ended).toMatchObject({ code: 0 });
   });
 
   it('renews no lease of a copy that has lost writes', async () => {
