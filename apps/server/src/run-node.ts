@@ -27,6 +27,9 @@ const EXIT = {
 /** The process exits after this long even if the stop has not finished. Nothing that was acknowledged is lost. */
 const MAX_STOP_MS = 4_500;
 
+/** A process whose node has stopped may be about to take over again, and then has no CPU to spare for a collection. */
+const SHRINK_DELAY_MS = 10_000;
+
 type Started = StartedNode &
   Pick<RunningNode, 'url' | 'stop'> & {
     /** It serves on the connections that it has, or holds the only good copy of the data. */
@@ -131,8 +134,10 @@ async function startWithStandbys(
   onFailed: NodeEnd['onFailed'],
 ): Promise<Started> {
   const { StandbyProcess } = await import('./standby/standby-process.js');
-  const onStopped = (): void => void shrinkHeap();
-  return StandbyProcess.start({
+  let started: Started | null = null;
+  const onStopped = (): void =>
+    void setTimeout(() => (started?.isReady === true ? void shrinkHeap() : onStopped()), SHRINK_DELAY_MS).unref();
+  started = await StandbyProcess.start({
     settings,
     loggers,
     onFailed,
@@ -140,6 +145,7 @@ async function startWithStandbys(
     onStarted: shrinkHeapAtRest,
     onStopped,
   });
+  return started;
 }
 
 function shrinkHeapAtRest(node: ClusterNode): void {

@@ -220,6 +220,7 @@ export class StandbyHost {
       await early.begin(simulatedPreview(node.access));
       if (early.loading !== null) void probeRenewals(this.context, node);
       if (this.front.mode === 'hold') this.follow({ type: 'hold' });
+      await early.headStart();
       await this.sleep(this.context.restoreMs);
       await node.service.start();
       while (!candidate.isStopped && isReplaying(node)) await this.sleep(REPLAY_POLL_MS);

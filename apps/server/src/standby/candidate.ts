@@ -109,6 +109,7 @@ export class Candidate implements CandidateNode {
         if (early.loading === null) return;
         this.renewingServer = node.app.getHttpServer();
         this.parts.onRenewing();
+        await early.headStart();
       });
       await node.start();
       while (!this.isStopped && isReplaying(node.clusterNode)) await setTimeout(REPLAY_POLL_MS);

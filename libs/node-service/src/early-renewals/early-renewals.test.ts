@@ -4,14 +4,14 @@ import { envelopeOfStoppedNode } from '@latchkey/replica';
 import { CURRENT_BEHAVIOUR, encodeCommandBatch, leaseId } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { SystemClock } from '../cluster/system-clock.js';
 import { EarlyRenewals } from './early-renewals.js';
 import { LoadGate } from './load-gate.js';
 import { BURST, MAX_TAIL_BYTES, MAX_TAIL_REVISIONS, ShortTail } from './short-tail.js';
 
 const ID = leaseId('0000000000000001');
 
-async function begun() {
+async function begun(readMs = 0) {
+  const clock = new VirtualClock();
   const commands = [{ type: 'leaseGrant', leaseId: ID, ttlMs: 2_000 }] as const;
   const data = envelopeOfStoppedNode(
     encodeCommandBatch({ origin: { type: 'none' }, commands }, CURRENT_BEHAVIOUR),
@@ -19,14 +19,17 @@ async function begun() {
     0,
   );
   const rounds: { resolve(): void; reject(error: Error): void }[] = [];
-  const early = new EarlyRenewals(new SystemClock(), { info: vi.fn<() => void>(), warn: vi.fn<() => void>() });
+  const early = new EarlyRenewals(clock, { info: vi.fn<() => void>(), warn: vi.fn<() => void>() });
   await early.begin({
-    read: async () => ({ rows: [], tail: [{ type: 'command', index: logIndex(1), term: term(1), data }] }),
+    read: async () => {
+      clock.freeze(readMs);
+      return { rows: [], tail: [{ type: 'command', index: logIndex(1), term: term(1), data }] };
+    },
     readCurrentVersions: async () => [],
     confirmClaim: () => new Promise((resolve, reject) => void rounds.push({ resolve, reject })),
     close: () => undefined,
   });
-  return { early, rounds, renew: (isAllowed = true) => early.renew({ id: ID }, () => isAllowed) };
+  return { early, clock, rounds, renew: (isAllowed = true) => early.renew({ id: ID }, () => isAllowed) };
 }
 
 describe('a renewal during a load', () => {
@@ -55,6 +58,22 @@ describe('a renewal during a load', () => {
   it('is not acknowledged to a caller who may not use the lease', async () => {
     expect(await (await begun()).renew(false)).toBeNull();
   });
+});
+
+it.for([
+  { readMs: 50, isRenewed: false, waitMs: 0 },
+  { readMs: 900, isRenewed: true, waitMs: 10 },
+  { readMs: 900, isRenewed: false, waitMs: 3_000 },
+])('the load gives renewals a head start: %j', async ({ readMs, isRenewed, waitMs }) => {
+  const { early, clock, rounds, renew } = await begun(readMs);
+  const startMs = clock.nowMs();
+  const waited = early.headStart().then(() => clock.nowMs() - startMs);
+  if (isRenewed) void renew();
+  await setImmediate();
+  rounds[0]?.resolve();
+  await setImmediate();
+  await clock.advance(5_000);
+  expect(await waited).toBe(waitMs);
 });
 
 it('after a load, new requests wait for the repeats of refused ones, but not for ever', async () => {

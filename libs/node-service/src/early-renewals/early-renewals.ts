@@ -8,6 +8,7 @@ import {
   LeasePreview,
   PREVIEW_SECTIONS,
   QUEUE_PREFIXES,
+  type LeaseId,
   type Need,
 } from '@latchkey/state-machine';
 import type { PartLogger } from '../ports/loggers.js';
@@ -16,6 +17,9 @@ import { wireError } from '../wire/wire-error.js';
 type Run = {
   readonly store: StorePreview;
   readonly preview: LeasePreview;
+  readonly readMs: number;
+  /** The leases that could be renewed here, and have not been yet. */
+  readonly silent: Set<LeaseId>;
   queueKeys: Promise<void> | null;
   /** The last confirmation of the claim that was asked for, and the one that has yet to begin. */
   lastRound: Promise<boolean>;
@@ -24,6 +28,8 @@ type Run = {
 
 /** A log entry takes about a microsecond to decode for this many bytes. */
 const BYTES_PER_WORK = 32;
+/** The time that the preview took measures how slow this process is: a fast one needs none. The limit covers two attempts of an SDK to connect. */
+const HEAD_START = { fastReadMs: 150, perReadMs: 6, maxMs: 3_000, pollMs: 10 };
 
 /**
  * Acknowledges renewals while a sole voter loads its store. It writes and counts nothing: whichever process leads next
@@ -51,15 +57,25 @@ export class EarlyRenewals {
     try {
       const preview = await schedulerOf(this.clock).share(previewOf(await store.read(PREVIEW_SECTIONS)), 'apply');
       if (preview.reader.leaseCount === 0) return store.close();
-      this.run = { store, preview, queueKeys: null, lastRound: Promise.resolve(true), nextRound: null };
+      const readMs = Math.round(this.clock.nowMs() - startedAtMs);
+      const silent = new Set(preview.renewable());
+      this.run = { store, preview, readMs, silent, queueKeys: null, lastRound: Promise.resolve(true), nextRound: null };
       this.loading = new Promise((resolve) => (this.endLoading = resolve));
-      this.logger.info('renewing leases while the store loads', {
-        readMs: Math.round(this.clock.nowMs() - startedAtMs),
-      });
+      this.logger.info('renewing leases while the store loads', { readMs });
     } catch (error) {
       store.close();
       this.logger.warn('cannot renew leases until the store has loaded', { error: String(error) });
     }
+  }
+
+  /** Lets the clients reconnect before the load takes the CPU. An SDK gives up a handshake after a second. */
+  async headStart(): Promise<void> {
+    const { run, clock } = this;
+    if (run === null) return;
+    const endMs =
+      clock.nowMs() + Math.min(HEAD_START.maxMs, HEAD_START.perReadMs * (run.readMs - HEAD_START.fastReadMs));
+    while (run.silent.size > 0 && clock.nowMs() < endMs)
+      await new Promise<void>((resolve) => void clock.setTimer(HEAD_START.pollMs, resolve));
   }
 
   /** Call before the node's lessor starts to count. */
@@ -92,6 +108,7 @@ export class EarlyRenewals {
     const hasClaim = await this.confirm(run);
     if (this.run !== run) return null;
     if (!hasClaim) throw wireError('UNAVAILABLE', 'this process cannot confirm its claim on the database');
+    run.silent.delete(id);
     const remainingMs = Math.max(0, Math.floor(arrivedAtMs + ttlMs - clock.nowMs()));
     return { revision, id, ttlMs, remainingMs, ...(holding && { lost: [] }) };
   }

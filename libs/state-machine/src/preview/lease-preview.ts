@@ -78,6 +78,10 @@ export class LeasePreview {
     return lease.remainingTtlMs === null ? lease.ttlMs : null;
   }
 
+  *renewable(): Iterable<LeaseId> {
+    for (const { leaseId } of this.#machine.leases()) if (this.ttlMsOf(leaseId) !== null) yield leaseId;
+  }
+
   /** @param rows the checkpoint's newest version of each key under `QUEUE_PREFIXES` @throws CorruptStateRows */
   *addQueueKeys(rows: readonly StateRow[]): Steps {
     for (const row of rows) {
