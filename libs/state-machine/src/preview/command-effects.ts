@@ -28,7 +28,14 @@ const EFFECTS: { readonly [Type in Command['type']]: Effect<Type> } = {
   leaseExpire: changesLease,
   leaseRetime: changesLease,
   timedEnd: changesLease,
-  timedEnter: ({ holdId }, tail) => tail.doubt(holdId),
+  timedEnter: ({ holdId, names, leaseId, caller }, tail) => {
+    tail.doubt(holdId);
+    // Its entries pass to the hold's lease when they are granted.
+    for (const name of names) {
+      tail.queues.entered({ space: 'locks', name, leaseId, caller });
+      tail.queues.left({ space: 'locks', name, leaseId, caller });
+    }
+  },
   leaseCheckpoint: executed,
   leaseRenew: executed,
   authIssue: executed,
@@ -78,8 +85,10 @@ function noteOperation(operation: Operation, tail: Tail): void {
   else if (operation.type === 'put' && !operation.keepLease) {
     const { key, leaseId } = operation;
     const isInQueueSpace = key.startsWith('locks/') || key.startsWith('elections/');
+    if (!isInQueueSpace) return;
+    const id = leaseId && entryIdOfKey(key, leaseId);
     // A key leaves its queue when it gets another lease.
-    if (isInQueueSpace && (leaseId === null || entryIdOfKey(key, leaseId) === null))
-      tail.queues.cleared(singleKey(key));
+    if (id === null) tail.queues.cleared(singleKey(key));
+    else tail.queues.entered(id);
   }
 }

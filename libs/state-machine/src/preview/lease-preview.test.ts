@@ -49,14 +49,12 @@ const lockWorkloads = fc
       fc.tuple(fc.constantFrom('a', 'b', 'a b'), sessions).map((args) => lockEnter(...args)),
       fc.tuple(names, sessions).map((args) => lockLeave(...args)),
       fc.tuple(names, sessions, holds).map((args) => timedEnter(...args)),
-      fc
-        .oneof(sessions, holds)
-        .map((number): Command => ({
-          type: 'leaseRetime',
-          leaseId: lease(number),
-          ttlMs: 3_000,
-          unchangedSince: null,
-        })),
+      fc.oneof(sessions, holds).map((number): Command => ({
+        type: 'leaseRetime',
+        leaseId: lease(number),
+        ttlMs: 3_000,
+        unchangedSince: null,
+      })),
       holds.map((number): Command => ({ type: 'timedEnd', leaseId: lease(number) })),
       holds.map((number) => grant(number)),
       names.map(evict),
@@ -79,11 +77,13 @@ describe('a preview of the leases', () => {
       steps.splice(0, cut % steps.length).forEach(run);
       const preview = previewOf(machine);
       const revisions = Array.from({ length: machine.state.revision }, (_, at) => at + 1);
+      const issued = new Map<LeaseId, number[]>();
       for (const step of steps) {
         run(step);
         for (const id of [...granted].filter((each) => preview.ttlMsOf(each) !== null)) {
           expect(machine.state.lease(id)).toMatchObject({ ttlMs: preview.ttlMsOf(id), remainingTtlMs: null });
-          const kept = revisions.filter((token) => preview.keeps(id, [token]));
+          issued.set(id, [...new Set([...(issued.get(id) ?? revisions), ...tokensOf(machine, id)])]);
+          const kept = (issued.get(id) ?? []).filter((token) => preview.keeps(id, [token]));
           expect(tokensOf(machine, id)).toEqual(expect.arrayContaining(kept));
           vouched.leases += 1;
           vouched.tokens += kept.length;
@@ -120,6 +120,10 @@ describe('a preview of the leases', () => {
     const taken = [grant(1), enter('a', 1)];
     expect(after(taken, [command]).keeps(lease(1), [2])).toBe(isKept);
     expect(after([], [...taken, command]).keeps(lease(1), [2])).toBe(isKept);
+  });
+
+  it('does not take a later lock for one that was released in the name of the lease', () => {
+    expect(after([grant(1)], [enter('a', 1), leave('a', 1), enter('b', 1)]).keeps(lease(1), [2])).toBe(false);
   });
 
   it('follows credentials and the owners of leases', () => {

@@ -95,7 +95,7 @@ export class LeasePreview {
 
   /**
    * Whether nothing has taken these grants from the lease. Tokens up to `reader.revision` need `addQueueKeys`. Later ones
-   * cannot be told apart, so the caller is trusted to name only what the lease was granted and has not released.
+   * cannot be told apart, so they count as kept only if all of the lease's later entries are.
    */
   keeps(leaseId: LeaseId, tokens: readonly number[]): boolean {
     let recentCount = 0;

@@ -1,6 +1,6 @@
 import type { LeaseId } from '../ids.js';
 import { DEFAULT_CALLER } from '../locks/command-types.js';
-import { entryIdOfKey, parseLockKey, queueKey, type QueueEntryId } from '../locks/queue-key.js';
+import { entryIdOfKey, parseLockKey, queueKey, unpaddedQueueKey, type QueueEntryId } from '../locks/queue-key.js';
 import { contains, intersection, prefixRange, type KeyRange } from '../mvcc/key-range.js';
 
 export const QUEUE_PREFIXES: readonly string[] = ['locks/', 'elections/'];
@@ -42,10 +42,14 @@ export class QueueActivity {
     return id?.leaseId === leaseId && !this.#isCleared(key) && !this.#of(leaseId).left.has(nameOf(id));
   }
 
-  /** How many entries the lease has requested and not released; 0 if one of them may have been taken from it. */
+  /** How many entries the lease has requested; 0 if any may be gone again, because its token is unknown. */
   openCount(leaseId: LeaseId): number {
-    const open = [...this.#of(leaseId).open.values()];
-    return open.some((id) => this.#isCleared(queueKey(id))) ? 0 : open.length;
+    const { open, left } = this.#of(leaseId);
+    return [...open].some(
+      ([name, id]) => left.has(name) || [queueKey(id), unpaddedQueueKey(id)].some((key) => this.#isCleared(key)),
+    )
+      ? 0
+      : open.size;
   }
 
   #isCleared(key: string): boolean {
@@ -64,10 +68,7 @@ export class QueueActivity {
     for (const step of activity.unread.splice(0)) {
       const name = nameOf(step);
       if (step.isEntering) activity.open.set(name, step);
-      else {
-        activity.left.add(name);
-        activity.open.delete(name);
-      }
+      else activity.left.add(name);
     }
     return activity;
   }
