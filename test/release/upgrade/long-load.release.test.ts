@@ -4,12 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fillStore, FREQUENT_CHECKPOINTS, narrowLink } from '../../e2e/standby/long-load.js';
-import { PairProcess } from '../../e2e/standby/pair.js';
+import { PairProcess, startPair } from '../../e2e/standby/pair.js';
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
 import { Program, type Variables } from '../../support/launcher/program.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { Pooler } from '../../support/poolers.js';
 import { queryOnce } from '../../support/postgres.js';
+import { PostgresServer } from '../../support/replicated-postgres.js';
 import { importReleasedSdk, RELEASES } from './released-build.js';
 
 const TTL_MS = 10_000;
@@ -90,20 +91,20 @@ describe('a load that outlasts the TTL', () => {
     expect(standby.program.output).toContain('raised the revision and kept the leases');
   });
 
-  it('keeps a lock while a single process reloads for such a jump', async () => {
-    const database = await createManagedDatabase();
+  it('keeps a lock while a single process reloads for such a jump', { timeout: 90_000 }, async () => {
+    await using server = await PostgresServer.start();
+    const database = await createManagedDatabase(server.url);
     const link = await narrowLink(database.url);
     const sole = await PairProcess.start(link.url, FREQUENT_CHECKPOINTS);
     await using client = await connect({ endpoints: [sole.url] });
     await fillStore(client, database.url);
     const lock = await client.lock('held').acquire();
+    // Only a process whose heartbeat has seen the store can vouch for it.
+    await sleep(3_000);
     // What a failover without a loss looks like.
     sole.program.child.kill('SIGSTOP');
-    await queryOnce(
-      database.url,
-      `UPDATE latchkey.origin SET server = 'the former primary';
-       SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = user AND pid <> pg_backend_pid()`,
-    );
+    await queryOnce(database.url, "UPDATE latchkey.origin SET server = 'the former primary'");
+    await server.restart();
     sole.program.child.kill('SIGCONT');
     await sole.program.printed(RENEWING);
     await sleep(TTL_MS);
@@ -125,6 +126,23 @@ with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python
     await expectKept([], () => active.program.stop('SIGKILL'));
     holder.child.stdin?.end('\n');
     expect(await holder.ended).toMatchObject({ code: 0 });
+  });
+
+  it('does without renewals if they take a connection that the load needs', async () => {
+    const { database, active, standby } = await startPair();
+    const id = await grant(active);
+    await queryOnce(database.superuserUrl, `ALTER ROLE ${new URL(database.url).username} CONNECTION LIMIT 4`);
+    await active.program.stop();
+    await standby.active();
+    expect(await renew(standby, id)).toBe(200);
+  });
+
+  it('is not ready while its loads keep failing', async () => {
+    const { database, active, standby } = await startPair();
+    await grant(active);
+    await queryOnce(database.superuserUrl, `ALTER ROLE ${new URL(database.url).username} CONNECTION LIMIT 3`);
+    await active.program.stop();
+    await expect.poll(() => standby.statusOf('/readyz')).toBe(503);
   });
 
   it('renews no lease of a copy that has lost writes', async () => {
@@ -150,7 +168,7 @@ with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python
     expect(await renew(standby, id)).toBe(200);
     // The load's own claim, which comes before its read of the log, would undo the change.
     const reading =
-      "SELECT FROM pg_stat_activity WHERE usename = user AND application_name = 'latchkey n1' AND query LIKE '%COPY%'";
+      "SELECT FROM pg_stat_activity WHERE usename = user AND application_name IN ('latchkey n1', 'latchkey n1 view') AND query LIKE '%COPY%'";
     await expect.poll(() => queryOnce(database.url, reading)).toHaveLength(1);
     await queryOnce(database.url, 'UPDATE latchkey.identity SET owner = gen_random_uuid()');
     expect(await renew(standby, id)).toBe(503);

@@ -14,12 +14,14 @@ import { buildNode, type BuiltNode } from '../node-process.js';
 import { NODE_SERVICE } from '../node/tokens.js';
 import type { NodeSettings } from '../settings/settings.js';
 import type { CopyGuard } from './copies/copy-guard.js';
+import type { FailedLoads } from './failed-loads.js';
 
 export type CandidateParts = {
   readonly id: string;
   readonly settings: NodeSettings;
   readonly loggers: Loggers;
   readonly copies: CopyGuard;
+  readonly failedLoads: FailedLoads;
   readonly onFailed: (error: unknown) => void;
   readonly onLoading?: (load: Promise<unknown>) => void;
   /** Called when `renewingServer` has been set. */
@@ -54,6 +56,7 @@ export class Candidate implements CandidateNode {
     this.starting = this.load().catch(async (error: unknown) => {
       throw await copies.explain(id, error);
     });
+    this.parts.failedLoads.follow(this.starting);
     this.parts.onLoading?.(this.starting);
     return this.starting;
   }
@@ -105,7 +108,7 @@ export class Candidate implements CandidateNode {
     const { early } = node.app.get<NodeService>(NODE_SERVICE);
     try {
       await this.parts.copies.prepare(this.parts.id, async (store) => {
-        await early.begin(store);
+        if (this.parts.failedLoads.allowsRenewals) await early.begin(store);
         if (early.loading === null) return;
         this.renewingServer = node.app.getHttpServer();
         this.parts.onRenewing();

@@ -15,6 +15,7 @@ import { SYSTEM_RANDOM } from '../node/system-random.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { Candidate } from './candidate.js';
 import { CopyGuard } from './copies/copy-guard.js';
+import { FailedLoads } from './failed-loads.js';
 import { Front } from './front/front.js';
 
 export type StandbyProcessParts = {
@@ -47,6 +48,7 @@ export class StandbyProcess {
   ) {
     const { settings, loggers, onFailed } = parts;
     const build = processBuildOf(settings);
+    const failedLoads = new FailedLoads();
     this.election = new Election({
       self: { name: hostname() + front.url.slice(front.url.lastIndexOf(':')), contact: front.contact, build },
       roster,
@@ -57,7 +59,14 @@ export class StandbyProcess {
         createNode: (id, onNodeFailed) => {
           const own = { ...settings, standbys: this.election, lineage: () => parts.copies.watch.lineage };
           const onRenewing = (): void => void (this.route?.type === 'hold' && this.follow(this.route));
-          return (this.candidate = new Candidate({ ...parts, id, settings: own, onFailed: onNodeFailed, onRenewing }));
+          return (this.candidate = new Candidate({
+            ...parts,
+            id,
+            settings: own,
+            onFailed: onNodeFailed,
+            onRenewing,
+            failedLoads,
+          }));
         },
         route: (route) => this.follow(route),
         reachesTarget: () => front.reachesTarget,

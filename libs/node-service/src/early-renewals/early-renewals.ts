@@ -110,7 +110,8 @@ export class EarlyRenewals {
     if (!hasClaim) throw wireError('UNAVAILABLE', 'this process cannot confirm its claim on the database');
     run.silent.delete(id);
     const remainingMs = Math.max(0, Math.floor(arrivedAtMs + ttlMs - clock.nowMs()));
-    return { revision, id, ttlMs, remainingMs, ...(holding && { lost: [] }) };
+    const knownRevision = (holding ?? []).reduce<number>((highest, token) => Math.max(highest, token), revision);
+    return { revision: knownRevision, id, ttlMs, remainingMs, ...(holding && { lost: [] }) };
   }
 
   /** Renewals share a round only if it begins after they have arrived. */
