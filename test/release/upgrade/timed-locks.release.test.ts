@@ -56,6 +56,7 @@ it.for([
     const admin = new Client(urlOfDatabase((await testPostgres()).url, pathname.slice(1)));
     await admin.connect();
     onTestFinished(() => admin.end());
+    await admin.query('ALTER VIEW latchkey.leases SET (security_barrier)');
     await admin.query(block);
     const first = await PairProcess.start(url, settings);
     await old.program.stop();
@@ -66,6 +67,8 @@ it.for([
     await admin.query(unblock.replace('$role', username));
     await (await PairProcess.start(url, settings)).program.stop();
     expect((await admin.query(`SELECT pg_get_viewdef('latchkey.leases') AS text`)).rows[0].text).toContain('>= 16');
+    const options = await admin.query(`SELECT reloptions FROM pg_class WHERE oid = 'latchkey.leases'::regclass`);
+    expect(options.rows).toEqual([{ reloptions: ['security_barrier=true'] }]);
     await (await PairProcess.start(url, settings, { entry })).active();
   },
 );

@@ -21,11 +21,17 @@ const LEASES = String.raw`
   FROM latchkey.state_row r
   WHERE r.generation = (SELECT generation FROM latchkey.checkpoint) AND r.key >= '\x02' AND r.key < '\x03'`;
 
+/** Replacing a view drops the options that an operator has set, such as `security_invoker`. */
+const keepingOptions = (view: string, replacement: string): string => `
+  SELECT array_to_string(reloptions, ', ') INTO kept FROM pg_catalog.pg_class WHERE oid = 'latchkey.${view}'::regclass;
+  ${replacement};
+  IF kept <> '' THEN EXECUTE 'ALTER VIEW latchkey.${view} SET (' || kept || ')'; END IF`;
+
 const UPDATE = `
-  DO $update$ BEGIN
+  DO $update$ DECLARE kept text; BEGIN
     SET LOCAL lock_timeout = '50ms';
-    ${REQUESTS.replace(IS_MOVED, `${IS_MOVED} AND ${HAS_DELAY}`)};
-    ${LEASES};
+    ${keepingOptions('lock_requests', REQUESTS.replace(IS_MOVED, `${IS_MOVED} AND ${HAS_DELAY}`))};
+    ${keepingOptions('leases', LEASES)};
     COMMENT ON VIEW latchkey.lock_requests IS ${MARK};
   EXCEPTION WHEN OTHERS THEN NULL;
   END $update$`;
