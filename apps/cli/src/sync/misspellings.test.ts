@@ -8,6 +8,8 @@ it.each([
   ['poolSize', 1, 'poolSzie', 2, true],
   ['timeout', 5, 'timeoutMs', 5_000, true],
   ['timeout', 5, 'requestTimeout', 5, true],
+  ['maxRetries', 9, 'maxRetry', 9, true],
+  ['timeout', 30, 'timout', '45s', true],
   ['port', 80, 'supportEmail', 'a@example.com', false],
   ['port', 80, 'reportLimit', 80, false],
   ['port', 80, 'sort', 'name', false],

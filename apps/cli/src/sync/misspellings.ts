@@ -93,18 +93,20 @@ export function areAlike(one: Place, other: Place, isUnused: boolean): boolean {
   // Flags often have the same value, and names such as `test-1` and `test-2`.
   if (isFlag(one))
     return old.replaceAll(/\d/g, '') !== now.replaceAll(/\d/g, '') && editDistance(old, now) <= Math.min(2, allowed);
-  if (!couldReplace(one.value, other.value)) return false;
+  const distance = editDistance(old, now);
+  // One slip in a long name is evidence by itself. In a short one it makes another word, as `sort` of `port`.
+  if (!couldReplace(one.value, other.value) && (distance > 1 || allowed === 1)) return false;
+  const hasSameValue = typeof one.value !== 'boolean' && isDeepStrictEqual(one.value, other.value);
   const [oldWords, newWords] = [wordsOf(one.path), wordsOf(other.path)];
   const [gone, come] = [without(oldWords, newWords), without(newWords, oldWords)];
   // Shared words make names close, as `minPoolSize` and `maxPoolSize`, and are no sign of a slip.
-  const slips = Math.max(1, Math.floor(Math.max(gone.length, come.length) / 3));
-  if (editDistance(old, now) <= Math.min(allowed, slips)) return !/^\d+ \d+$/.test(`${gone} ${come}`);
+  const slips = isStray && hasSameValue ? allowed : Math.max(1, Math.floor(Math.max(gone.length, come.length) / 3));
+  if (distance <= Math.min(allowed, slips)) return !/^\d+ \d+$/.test(`${gone} ${come}`);
   if (!isStray || !(old.includes(now) || now.includes(old))) return false;
   const hasOtherEnding =
     (old.startsWith(now) || now.startsWith(old)) && Math.abs(old.length - now.length) <= MAX_ENDING_LETTERS;
   // A further word often names another setting, as `maxRetries` beside `max`, so the value must have moved too.
-  const hasMoved =
-    (gone === '' || come === '') && typeof one.value !== 'boolean' && isDeepStrictEqual(one.value, other.value);
+  const hasMoved = (gone === '' || come === '') && hasSameValue;
   return hasOtherEnding || hasMoved;
 }
 
