@@ -40,7 +40,6 @@ import { WatchOpener } from './watch/watch-opener.js';
 import { EvictionWatches } from './locks/eviction-watches.js';
 import { AesGcmCipher } from './secrets/aes-gcm-cipher.js';
 import { SecretSealer } from './secrets/secret-sealer.js';
-import { WrongKeyGuard } from './secrets/wrong-key-guard.js';
 import { SecretWrites } from './secrets/secret-writes.js';
 import { BEHAVIOURS, CLUSTER_IDENTITY } from '@latchkey/state-machine';
 import type { AccessControl } from './auth/access-control.js';
@@ -223,7 +222,6 @@ function configParts(
     new AesGcmCipher(limits.encryptionKeys ?? new Map(), random),
     limits.nodeId,
     limits.standbys,
-    limits.standbys && new WrongKeyGuard(limits.standbys, reader),
   );
   const checker = new SchemaChecker({ reader, sealer, jobs, scheduler: schedulerOf(clock) });
   const secrets = new SecretWrites(sealer, reader, readBarrier, schedulerOf(clock));

@@ -81,8 +81,8 @@ describe('a process with the wrong encryption key', () => {
     await published(url, { data: { keys: [{ id: 'k1' }] } });
     await lost.program.stop('SIGKILL');
     const next = await PairProcess.start(url, WRONG);
-    expect(await cli('config set shop/added 1 --secret', next)).toContain('If the key is lost');
-    for (const name of ['pin', 'added', 'other'])
+    await next.program.printed(/SECRETS_UNREADABLE/);
+    for (const name of ['added', 'pin', 'other'])
       expect(await cli(`config set shop/${name} 4711 --secret`, next)).toContain('exit 0');
     expect(await cli(READ_SECRET, next)).toMatch(SECRET);
   });
@@ -166,7 +166,7 @@ describe('a process that the others cannot reach', () => {
     return { LATCHKEY_ADVERTISE_ADDRESS: `127.0.0.1:${wall.port}` };
   }
 
-  it('leaves a takeover to the standby, although it reaches the active process', async () => {
+  it('leaves a takeover to the standby and sits out a pause, although it reaches the active process', async () => {
     const { url } = await createManagedDatabase();
     const [active, standby] = [await PairProcess.start(url), await PairProcess.start(url)];
     const laptop = await PairProcess.start(url, await unreachable());
@@ -178,7 +178,12 @@ describe('a process that the others cannot reach', () => {
     await sleep(500);
     standby.program.child.kill('SIGCONT');
     await expect.poll(() => standby.takeovers + laptop.takeovers).toBe(1);
-    expect(laptop.takeovers).toBe(0);
+    await expect
+      .poll(() => queryOnce(url, `${unreached} AND id = (SELECT owner FROM latchkey.identity)`))
+      .toEqual([{ count: 1 }]);
+    standby.program.child.kill('SIGSTOP');
+    await sleep(PAUSE_MS);
+    expect(laptop.program.output).not.toContain('claiming the store');
   });
 
   it('takes nothing without a client, and gives the claim back before a lock ends', async () => {

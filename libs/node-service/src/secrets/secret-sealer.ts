@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { SECRET_MASK } from '@latchkey/contracts';
 import { CONFIG_PREFIX, isSecretValue, SECRET_MARKER } from '@latchkey/state-machine';
 import type { SecretCipher } from '../ports/secret-cipher.js';
-import type { Standbys } from '../standby/standbys.js';
+import type { KnownProcess, Standbys } from '../standby/standbys.js';
 import { textOfBytes } from '../wire/key-text.js';
-import { wireError, WireError } from '../wire/wire-error.js';
-import type { WrongKeyGuard } from './wrong-key-guard.js';
+import { wireError, type WireError } from '../wire/wire-error.js';
+import { whyKeyIsMissing } from './key-agreement.js';
 
 const MAX_KEY_ID_CHARACTERS = 32;
 const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
@@ -14,6 +14,10 @@ const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin
 const headerOf = (keyId: string): string => `${SECRET_MARKER}${keyId}:`;
 /** Authenticated with the value, so that a copy under another name does not decrypt. */
 const contextOf = (keyId: string, key: string): Buffer => Buffer.from(headerOf(keyId) + key, 'latin1');
+
+/** A process that had lost its session before this one started has ended, and its key may be lost with it. */
+const mayRun = ({ state, heartbeat, wasSeenRunning }: KnownProcess): boolean =>
+  state !== 'stopping' && (heartbeat !== null || wasSeenRunning === true);
 
 /** `<namespace>/<name>`, for messages. */
 export const settingPath = (key: string): string => textOfBytes(key.slice(CONFIG_PREFIX.length));
@@ -35,7 +39,6 @@ export class SecretSealer {
     readonly nodeId: string,
     /** The processes that must be able to open what this one seals. */
     readonly standbys?: Standbys,
-    private readonly guard?: WrongKeyGuard,
   ) {}
 
   get keyIds(): readonly string[] {
@@ -58,7 +61,7 @@ export class SecretSealer {
         { field: 'value' },
       );
     const keyId = this.activeKeyId();
-    this.guard?.check(key, (name, stored) => !(this.open(name, stored) instanceof WireError));
+    this.refuseToSplitKeys();
     return Buffer.from(
       headerOf(keyId) + this.cipher.encrypt(plain, contextOf(keyId, key), requestId).toString('base64url'),
     );
@@ -90,6 +93,29 @@ export class SecretSealer {
     const hash = createHash('sha256');
     for (const part of parts) hash.update(`${part.length}:`).update(part);
     return this.keyIds.length === 0 ? hash.digest('hex') : this.cipher.fingerprint(hash.digest());
+  }
+
+  /** After such a write, each of the two processes would lack a key, and the right one would never take over again. */
+  private refuseToSplitKeys(): void {
+    const processes = this.standbys?.processes() ?? [];
+    const self = processes.find(({ isSelf }) => isSelf);
+    if (self === undefined) return;
+    for (const needed of self.data?.keys ?? []) {
+      const lack = whyKeyIsMissing(self.build.keys, needed);
+      if (lack === null) continue;
+      const holder = processes
+        .filter(mayRun)
+        .find(
+          ({ build }) =>
+            whyKeyIsMissing(build.keys, needed) === null && whyKeyIsMissing(build.keys, self.build.keys?.[0]) !== null,
+        );
+      if (holder === undefined) continue;
+      throw wireError(
+        'SECRET_UNAVAILABLE',
+        `cannot write a secret: the active process ${self.name} ${lack}, which secret settings need. ${holder.name} has that key; try again when it has taken over. If it has ended and the key is lost, restart the other processes and wait 30 s`,
+        { reason: 'unknownKey', keyId: needed.id },
+      );
+    }
   }
 
   private noKey(): WireError {

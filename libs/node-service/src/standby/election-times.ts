@@ -25,6 +25,8 @@ export const CLAIM_PAUSE_MS = 1_000;
 export const HANDOVER_MS = 1_500;
 /** How long a process leaves a vacant store to a standby that would serve better. */
 export const DEFER_MS = 3_000;
+/** Unless a client calls it, a process that the owner could not reach lets the owner return or restart for a default TTL. */
+export const ONE_WAY_MS = 10_000;
 /** How long the others wait for a silent owner that has the only good copy of the data. */
 export const ONLY_COPY_MS = 60_000;
 /** A new process may displace an owner that it cannot reach twice, after this long without a link. The first client may be a mere test. */

@@ -1,6 +1,6 @@
 import type { DataFacts, ListedProcess, ProcessEntry } from '@latchkey/replica';
 import { whyKeyIsMissing } from '../secrets/key-agreement.js';
-import { DEFER_MS, DEPLOY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from './election-times.js';
+import { DEFER_MS, DEPLOY_MS, ONE_WAY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from './election-times.js';
 
 /** What a process without the claim does about it. */
 export type Stance =
@@ -45,7 +45,10 @@ export function stanceOf(situation: Situation): Stance {
     // A process that has just failed to load is not waited for again.
     const isAwaited = (other: ListedProcess): boolean =>
       comesFirst(other, self, owner) && !(owner?.state === 'loading' && isSame(owner, other));
-    return vacancy.forMs < DEFER_MS && standbys.some(isAwaited) ? FOLLOW : { type: 'claim', reason: vacancy.reason };
+    const { reason, forMs } = vacancy;
+    if (forMs < DEFER_MS && standbys.some(isAwaited)) return FOLLOW;
+    const needsClient = isUnreached(self, owner) && forMs < ONE_WAY_MS;
+    return needsClient ? { type: 'offer', reason, isDue: true } : { type: 'claim', reason };
   }
   if (owner === null) return FOLLOW;
   if (owner.damage === 'noCopy' && situation.hasCopy)

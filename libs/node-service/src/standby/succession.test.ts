@@ -1,6 +1,6 @@
 import type { ListedProcess } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
-import { BEAT_MS, DEFER_MS, DEPLOY_MS, TAKE_BACK_MS, UNREACHABLE_MS } from './election-times.js';
+import { BEAT_MS, DEFER_MS, DEPLOY_MS, ONE_WAY_MS, TAKE_BACK_MS, UNREACHABLE_MS } from './election-times.js';
 import type { Stance } from './stance.js';
 import { Succession } from './succession.js';
 
@@ -94,7 +94,15 @@ describe('a third process beside a linked pair', () => {
     third.watch(active, 'link');
     active.unreached = ['c'];
     expect([third, standby].map((each) => each.watch(active, 'vacancy').type)).toEqual(['follow', 'claim']);
-    expect(third.watch(active, 'vacancy', DEFER_MS).type).toBe('claim');
+    expect(third.watch(active, 'vacancy', DEFER_MS).type).toBe('offer');
+  });
+
+  it('takes over from a paused single process only for a client or after a TTL, if its link works one way only', () => {
+    const { active, third } = processes();
+    third.watch(active, 'link');
+    [active.unreached, active.standbys] = [['c'], [third]];
+    expect(third.watch(active, 'vacancy')).toMatchObject({ type: 'offer', isDue: true });
+    expect(third.watch(active, 'vacancy', ONE_WAY_MS).type).toBe('claim');
   });
 
   it('lets a deploy go on if it has no link, but claims nothing while both run', () => {

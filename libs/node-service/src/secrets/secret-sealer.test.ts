@@ -1,11 +1,9 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import { encodeCommandBatch, key, StateMachine } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import type { KnownProcess } from '../standby/standbys.js';
 import { AesGcmCipher } from './aes-gcm-cipher.js';
 import { keyChecksOf } from './key-agreement.js';
 import { keyIdOf, SecretSealer } from './secret-sealer.js';
-import { WrongKeyGuard } from './wrong-key-guard.js';
 
 type Keys = ReadonlyMap<string, KeyObject>;
 
@@ -25,30 +23,20 @@ const listed = (name: string, keys: Keys, rest: Partial<KnownProcess> = {}): Kno
   ...rest,
 });
 
-const PLAIN = { leaseId: null, expectedModRevision: null, wantPrevious: false, keepValue: false, keepLease: false };
-
-/** Writes secrets on an active process that has `own`, while the secrets `old` and `older` need `RIGHT`. */
-function writerOf(own: Keys, others: readonly KnownProcess[], recorded = RIGHT): (name: string) => string | null {
-  const machine = new StateMachine();
-  const write = (name: string, keys: Keys, guard?: WrongKeyGuard): string | null => {
-    const path = key(`config/app/${name}`);
-    const cipher = new AesGcmCipher(keys, { bytes: (count) => Buffer.alloc(count) });
-    const value = new SecretSealer(cipher, 'n1', undefined, guard).seal(path, Buffer.from('"a"'));
-    const command = encodeCommandBatch({
-      origin: { type: 'none' },
-      commands: [{ type: 'put', key: path, value, ...PLAIN }],
-    });
-    machine.apply({ index: machine.lastApplied + 1, term: 1, proposedAtMs: 0, command });
-    return keyIdOf(value);
+/** Seals on an active process that has `own`, while the current secrets need `RIGHT`. */
+function seal(own: Keys, other: KnownProcess): string | null {
+  const data = { loadedBy: 'x', clusterVersion: 1, keys: keyChecksOf(RIGHT) };
+  const processes = (): KnownProcess[] => [listed('x', own, { state: 'active', isSelf: true, data }), other];
+  const standbys = {
+    cutOffBy: null,
+    roundTripMs: 0,
+    processes,
+    refresh: async () => true,
+    checkLogins: async () => undefined,
   };
-  for (const name of ['old', 'older']) write(name, RIGHT);
-  const data = { loadedBy: 'x', clusterVersion: 1, keys: keyChecksOf(recorded) };
-  const processes = (): KnownProcess[] => [listed('x', own, { state: 'active', isSelf: true, data }), ...others];
-  const guard = new WrongKeyGuard({ processes }, machine);
-  return (name) => write(name, own, guard);
+  const cipher = new AesGcmCipher(own, { bytes: (count) => Buffer.alloc(count) });
+  return keyIdOf(new SecretSealer(cipher, 'n1', standbys).seal('config/app/password', Buffer.from('"a"')));
 }
-
-const seal = (own: Keys, other: KnownProcess): string | null => writerOf(own, [other])('old');
 
 describe('a write of a secret beside standbys', () => {
   it.for(['live', 'silent', 'absent'] as const)('is refused while a %s process has the missing key', (liveness) => {
@@ -61,16 +49,6 @@ describe('a write of a secret beside standbys', () => {
     const absent = { liveness: 'absent', heartbeat: null } as const;
     expect(() => seal(NEW, listed('a', RIGHT, { ...absent, wasSeenRunning: true }))).toThrow('a has that key');
     expect(seal(NEW, listed('a', RIGHT, absent))).toBe('new');
-  });
-
-  it.for([WRONG, NEW])('is refused with no process listed, until an unreadable secret is set again', (own) => {
-    const write = writerOf(own, []);
-    expect(() => write('added')).toThrow('If the key is lost, first set one of the unreadable secrets again');
-    for (const name of ['older', 'added', 'old']) expect([write(name)]).toEqual([...own.keys()]);
-  });
-
-  it('is accepted if no process of this store is known to have had the key, as after a restored backup', () => {
-    expect(writerOf(NEW, [], new Map())('added')).toBe('new');
   });
 
   it('is accepted if the key is lost, or its holder has been stopped', () => {
