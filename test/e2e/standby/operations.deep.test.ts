@@ -111,6 +111,8 @@ it.each(outsideGate(['the database']))('says that no process serves without %s',
   const late = await PairProcess.launch(url.href);
   for (const each of [...pair, late]) {
     await expect.poll(() => textOf(each, '/metrics')).toMatch(/\nlatchkey_ready 0.*\nlatchkey_has_leader 0/s);
+    // The node answers until its process counts as cut off, which drops the requests in flight.
+    await expect.poll(() => textOf(each, '/readyz')).not.toContain('this node cannot use its database');
     expect(await cli('status', each)).toMatch(/no process serves.*exit 3/s);
     const report = await cli('doctor', each);
     expect(report).toMatch(/Check that the database runs.*exit 3/s);
@@ -167,6 +169,18 @@ it.each(outsideGate(['keys, tokens and versions']))('follows the %s of a standby
   const { stdout } = await run(['secrets', 'reencrypt'], { LATCHKEY_ENDPOINTS: standby.url, LATCHKEY_TOKEN: token });
   expect(stdout).toContain('secrets re-encrypted: 1');
   expect(stdout).toContain(`encrypts on ${nameOf(active)},${nameOf(standby)}`);
+});
+
+it.each(
+  outsideGate([
+    ['/metrics', '\nlatchkey_standby_tolerated_failures '],
+    ['/v1/status', '"toleratedProcessFailures":'],
+  ]),
+)('has a standby test its login for a caller of %s', async (path, field) => {
+  const { database, active } = await startPair();
+  await expect.poll(() => textOf(active, path)).toContain(`${field}1`);
+  await queryOnce(database.adminUrl, `ALTER ROLE ${new URL(database.url).username} NOLOGIN`);
+  await expect.poll(() => textOf(active, path)).toContain(`${field}0`);
 });
 
 it.each(

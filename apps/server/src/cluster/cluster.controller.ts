@@ -10,6 +10,9 @@ import { Metrics } from '../metrics/metrics.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { StreamedReply } from '../transport/http/route-parameters.js';
 
+/** Below the second that a platform's health check allows. */
+const LOGIN_PATIENCE_MS = 500;
+
 /** The health and status of this node and of its cluster. */
 @ApiTags('Cluster')
 @Controller()
@@ -49,6 +52,8 @@ export class ClusterController {
   @ApiFileRoute({ id: 'getMetrics', summary: 'Read the Prometheus metrics', mediaTypes: ['text/plain'] })
   async metrics(@Caller() principal: Principal, @StreamedReply() { raw: response }: FastifyReply): Promise<void> {
     // These come first, because a rule compares the node's clock with the start of the scrape.
+    // The next scrape shows the result.
+    await this.settings.standbys?.checkLogins(0);
     const { contentType, text } = await this.nodeMetrics.scrape();
     const jobs = await this.jobMetrics.scrape(principal);
     response.writeHead(200, { 'content-type': contentType }).end(Buffer.concat([Buffer.from(text), ...jobs]));
@@ -57,7 +62,8 @@ export class ClusterController {
   @Get('v1/status')
   @Header('cache-control', 'no-store')
   @ApiRoute({ id: 'getStatus', summary: 'Read the status of this node', response: 'Status' })
-  status(): ReturnType<NodeStatus['status']> {
+  async status(): Promise<ReturnType<NodeStatus['status']>> {
+    await this.settings.standbys?.checkLogins(LOGIN_PATIENCE_MS);
     return this.nodeStatus.status();
   }
 
