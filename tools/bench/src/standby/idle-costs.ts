@@ -11,8 +11,9 @@ import { ProcessPair } from './process-pair.js';
 import { query } from './query.js';
 
 const MINUTE_MS = 60_000;
-/** Until autovacuum and the scrub have been through the new rows. */
-const SETTLE_MS = 4 * MINUTE_MS;
+/** Until autovacuum has been through the new rows. */
+const SETTLE_MS = 3 * MINUTE_MS;
+const POLL_MS = 10_000;
 /** The longest period of a pair's logins, and three of Postgres' checkpoints. */
 const WINDOW_MS = 15 * MINUTE_MS;
 const WINDOWS_A_DAY = (24 * 60 * MINUTE_MS) / WINDOW_MS;
@@ -57,7 +58,11 @@ async function costsOf({ isPooled, checkout }: Side, url: string, directory: str
   await using meter = await TrafficMeter.before(pooler?.url ?? url);
   await using pair = await ProcessPair.start(new URL(meter.databaseUrl), { XDG_STATE_HOME: folder() }, checkout);
   await fillHistory(pair, new URL(url));
+  const filled = await countersOf(pair, url);
   await sleep(SETTLE_MS);
+  // The scrub fetches each new row once, and the pass in flight may have missed some. The baseline's passes are all alike.
+  const settledScrubs = checkout === undefined ? filled.scrubs + 2 : 0;
+  while ((await countersOf(pair, url)).scrubs < settledScrubs) await sleep(POLL_MS);
   const before = await countersOf(pair, url);
   // A scrape starts a test write, which is not the work of an idle pair.
   await sleep(2_000);
