@@ -85,3 +85,25 @@ it('keeps a failed night through a deploy without the option, and repeats nothin
   await fleet.add(ALL);
   expect([fleet.calls.length, await unresolved()]).toEqual([2, ['failed 01T03:00']]);
 });
+
+it.each(['before', 'after'])('keeps a night that an old replica fails %s the deploy of the option', async (when) => {
+  await fleet.add();
+  await fleet.goTo('01T03:00');
+  if (when === 'before') await fleet.finish('no bank');
+  await fleet.add(ALL);
+  if (when === 'after') await fleet.finish('no bank');
+  await fleet.goTo('02T03:00');
+  await fleet.finish();
+  expect(await unresolved()).toEqual(['failed 01T03:00']);
+});
+
+it('reports no miss for a backlog of a former interval, and no conflict of zones', async () => {
+  await fleet.add(ALL, '@every 7h');
+  await fleet.goTo('01T06:59');
+  await fleet.finish();
+  await fleet.last.job.stop();
+  await fleet.goTo('01T13:59');
+  for (const timeZone of ['UTC', 'Asia/Tokyo']) await fleet.add({ ...ALL, timeZone }, '@every 1h');
+  await fleet.finish();
+  expect([fleet.calls.length, fleet.logged, await fleet.shown()]).toEqual([2, [], 'ok: -']);
+});

@@ -67,6 +67,8 @@ export type CronHost = {
   readonly client: { readonly kv: KvClient; lock(name: string): LockHandle };
   readonly clock: JobClock;
   readonly stopping: AbortSignal;
+  /** Aborts when a shutdown begins whose hooks may still ask for a run. The replica then starts no other. */
+  readonly draining?: AbortSignal;
   readonly problems: Problems;
   readonly log: JobLog;
   /** False once a run that has been claimed may no longer start. */

@@ -102,7 +102,8 @@ export class CronJobs {
     const clock = core.platform.jobClock ?? GLOBAL_CLOCK;
     const problems = new Problems(stopping, log, clock);
     const host = { client: this.#client, clock, log, stopping, problems, areProvidersUp: true };
-    const scheduler = new CronScheduler(host, job);
+    const draining = new AbortController();
+    const scheduler = new CronScheduler({ ...host, draining: draining.signal }, job);
     let running = Promise.resolve();
     let withdrawn: Promise<unknown> | undefined;
     const stop = async (): Promise<void> => {
@@ -121,7 +122,11 @@ export class CronJobs {
         if (!stopping.aborted) logError(log, `${name} has stopped`, error);
       });
     });
-    void running.then(addStartedWork(core, { label: name, stop }));
+    const drain = async (): Promise<void> => {
+      draining.abort();
+      await scheduler.currentRun;
+    };
+    void running.then(addStartedWork(core, { label: name, stop: drain }));
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
 

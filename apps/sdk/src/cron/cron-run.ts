@@ -39,11 +39,11 @@ export class CronRun {
     this.#abort = childController(hold.signal);
   }
 
-  /** Resolves to whether the run came to an end that is not repeated. */
-  perform(): Promise<boolean> {
-    const { host, job, closing } = this.scope;
+  /** Resolves to whether the run came to an end that is not repeated. @param stops each aborts when a shutdown begins */
+  perform(stops: readonly AbortSignal[]): Promise<boolean> {
+    const { job, closing } = this.scope;
     if (job.catchUp) watchUncaughtErrors(this.#watching.signal, () => this.send('uncaught'));
-    for (const signal of job.catchUp ? [host.stopping, closing] : [])
+    for (const signal of job.catchUp ? [...stops, closing] : [])
       if (signal.aborted) this.#stopBegan();
       // A run that stops its own job is not interrupted by that.
       else this.#on(signal, () => this.hold.isCaller() || this.#stopBegan());

@@ -30,6 +30,11 @@ export class CronScheduler {
     this.scope = this.#turns.scope;
   }
 
+  /** Resolves when the run in this process is over. */
+  get currentRun(): Promise<unknown> | undefined {
+    return this.#turns.current?.over;
+  }
+
   async prepare(): Promise<void> {
     await this.scope.store.checkAccess();
     this.#isChecked = true;

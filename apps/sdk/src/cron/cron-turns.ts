@@ -1,4 +1,4 @@
-import { MAX_AHEAD_MS, outcomeOf, type JobView } from '@latchkey/job-status';
+import { firstFireTimeIn, MAX_AHEAD_MS, outcomeOf, type JobView } from '@latchkey/job-status';
 import { hasCode } from '../errors/latchkey-error.js';
 import { untilAborted } from '../jobs/waiting.js';
 import { CronRun } from './cron-run.js';
@@ -55,6 +55,9 @@ export class CronTurns {
       this.#logRefusal(view, decision);
       if (decision?.type === 'wait') return 'early';
       if (decision?.type !== 'start' || host.stopping.aborted) return 'idle';
+      if (host.draining?.aborted && decision.reason !== 'requested') return 'idle';
+      // A run that a shutdown hook asks for is not interrupted by that shutdown.
+      const stops = host.draining?.aborted === false ? [host.stopping, host.draining] : [host.stopping];
       // A replica that would not run the method leaves it to the next in the queue.
       if (this.current !== null || job.isSkippedHere?.() === true) return 'pending';
       const stored = await hold.begin(view, decision).catch((error: unknown) => {
@@ -65,14 +68,14 @@ export class CronTurns {
       if (stored !== null) {
         if (decision.slot === 'run') this.claimedMs = decision.fireTimeMs;
         this.#logStart(view, decision);
-        return this.#run(hold, stored, decision.fireTimeMs);
+        return this.#run(hold, stored, decision.fireTimeMs, stops);
       }
       hold.context.lock.assertHeld();
     } while (!host.stopping.aborted);
     return 'idle';
   }
 
-  async #run(hold: Hold, stored: StoredRun, fireTimeMs: number): Promise<Progress> {
+  async #run(hold: Hold, stored: StoredRun, fireTimeMs: number, stops: readonly AbortSignal[]): Promise<Progress> {
     const { host } = this.scope;
     try {
       hold.context.lock.assertHeld();
@@ -84,7 +87,7 @@ export class CronTurns {
     }
     const run = new CronRun(this.scope, hold, stored, fireTimeMs);
     const fromMs = host.clock.nowMs();
-    const over = run.perform().finally(() => {
+    const over = run.perform(stops).finally(() => {
       // An abandoned run must not make the replica skip the fire time for which it made way.
       this.lastRun = { fromMs, toMs: run.returnedAtMs ?? fromMs };
       this.current = null;
@@ -115,7 +118,9 @@ export class CronTurns {
     else if (reason === 'unfinished') log.warn(`${name} repeats ${time}, whose run crashed or lost its lock`);
     if (reason !== 'due' || claimMs === -Infinity) return;
     // Only the claims show a fire time that every replica missed, as when none was up. A pause is no miss.
-    const firstMs = this.scope.job.schedule(Math.max(claimMs, summary.missed === null ? (summary.throughMs ?? 0) : 0));
+    const firstMs = this.scope.job.runsAll
+      ? firstFireTimeIn(view, { afterMs: claimMs, untilMs: fireTimeMs })
+      : this.scope.job.schedule(Math.max(claimMs, summary.missed === null ? (summary.throughMs ?? 0) : 0));
     if (firstMs < fireTimeMs)
       log.warn(`${name} ran on no replica for the fire times from ${timeOf(firstMs)} until ${time}`);
   }

@@ -84,7 +84,12 @@ export function endChange(view: JobView, slot: RunSlot, record: CronRunRecord): 
 }
 
 /** Makes these the job's schedules, and keeps the former ones, which a rollback may bring back. Null if they are. */
-export function scheduleChange(view: JobView, schedules: readonly CronSchedule[], nowMs: number): KeyChange | null {
+export function scheduleChange(
+  view: JobView,
+  schedules: readonly CronSchedule[],
+  nowMs: number,
+  runsAll: boolean = false,
+): KeyChange | null {
   const { keys, records, known, claimMs } = view;
   // Replicas before 0.5 stored only the claim.
   const firstMs = !records.has(keys.job) && claimMs > -Infinity ? Math.min(claimMs, nowMs) : nowMs;
@@ -108,9 +113,12 @@ export function scheduleChange(view: JobView, schedules: readonly CronSchedule[]
   while (record.schedules.length > current.length && Buffer.byteLength(JSON.stringify(record)) > MAX_VALUE_BYTES)
     record.schedules.pop();
   const value = JSON.stringify(record);
-  if (value === records.get(keys.job)?.value) return null;
+  // The option counts from its deploy, because older replicas may make the next runs.
+  const isOptingIn = runsAll && typeof view.summary.owed?.sinceMs !== 'number';
+  if (value === records.get(keys.job)?.value && !isOptingIn) return null;
   // The new record may no longer tell what the old schedules have missed.
   const ledger = new Ledger(view, () => true);
+  if (isOptingIn) ledger.beginOwing();
   ledger.addUnstarted(nowMs - MISSED_AFTER_MS);
   return {
     ifRevisions: revisionsOf(view, [keys.job, keys.claim, keys.summary, keys.history]),

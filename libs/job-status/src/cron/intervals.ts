@@ -3,13 +3,16 @@ const MIN_INTERVAL_MS = 1_000;
 const MAX_INTERVAL_MS = 366 * 86_400_000;
 const PART = /\s*(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy;
 
+export const isInterval = (expression: unknown): expression is string =>
+  typeof expression === 'string' && /^\s*@every/i.test(expression);
+
 /**
  * The schedule of an expression such as `@every 1h30m`, or null for any other kind. Its fire times are the multiples of
  * the interval since 1970, so that replicas agree on them whenever they start.
  * @throws Error if the interval is invalid
  */
 export function parseInterval(expression: unknown): ((afterMs: number) => number) | null {
-  if (typeof expression !== 'string' || !/^\s*@every/i.test(expression)) return null;
+  if (!isInterval(expression)) return null;
   const text = expression.trim().slice('@every'.length);
   const parts = [...text.matchAll(PART)];
   if (parts.length === 0 || parts.map(([part]) => part).join('') !== text)

@@ -1,6 +1,7 @@
 import type { CronReplicaRecord } from '@latchkey/contracts';
 import { ENDINGS, MAX_ATTEMPTS } from './outcomes.js';
 import { MAX_AHEAD_MS } from './fire-times.js';
+import { isInterval } from './intervals.js';
 import type { JobRun, JobSummary, OwedTimes } from './job-events.js';
 import type { JobFacts } from './job-facts.js';
 import type { JobView } from './job-view.js';
@@ -123,7 +124,8 @@ function disagree({ replicas, known }: JobView, nowMs: number): boolean {
   const countOf = (field: 'expression' | 'timeZone'): number =>
     new Set(replicas.map(({ schedules }) => [...new Set(schedules.map((each) => each[field]))].sort().join('\n'))).size;
   const changedAtMs = Math.max(...known.map(({ sinceMs, returnedMs }) => returnedMs ?? sinceMs));
-  return countOf('timeZone') > 1 || (countOf('expression') > 1 && changedAtMs + DEPLOY_MS < nowMs);
+  const usesZones = replicas.some(({ schedules }) => schedules.some(({ expression }) => !isInterval(expression)));
+  return (usesZones && countOf('timeZone') > 1) || (countOf('expression') > 1 && changedAtMs + DEPLOY_MS < nowMs);
 }
 
 function schedulesText({ replicas }: JobView): string {

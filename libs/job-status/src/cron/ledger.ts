@@ -5,7 +5,7 @@ import { fireTimesIn, latestPlausible } from './fire-times.js';
 import type { FireTimes, JobEvent, JobRun, JobSummary, RunSlot } from './job-events.js';
 import { objectsOf, type IsAlive, type JobView } from './job-view.js';
 import { awaitingRetry, runOf } from './outcomes.js';
-import { covers, owedAfter, runsAll } from './owed-times.js';
+import { covers, onlyAt, owedAfter, runsAll } from './owed-times.js';
 import { packRecent, withRecent } from './recent-runs.js';
 
 export const MAX_HISTORY_EVENTS = 30;
@@ -109,6 +109,19 @@ export class Ledger {
       this.#set({ missed: { ...times, fireTimeMs: missed?.fireTimeMs ?? times.fireTimeMs } });
   }
 
+  /** From now on no fire time makes up for another, nor for what has gone wrong since the last success. */
+  beginOwing(): void {
+    const { owed, lastSuccess, unresolved } = this.summary;
+    if (typeof owed?.sinceMs === 'number') return;
+    const sinceMs = Math.max(0, Math.min(this.view.claimMs, lastSuccess?.fireTimeMs ?? 0));
+    const open = unresolved.flatMap(({ outcome, fireTimeMs, runsAll }) =>
+      outcome === 'running' || outcome === 'succeeded' || runsAll || fireTimeMs <= sinceMs
+        ? []
+        : { ...onlyAt(fireTimeMs), outcome },
+    );
+    this.#set({ owed: { sinceMs, times: [...objectsOf(owed?.times), ...open] } });
+  }
+
   dismiss(times: FireTimes, dismissed: Requester): void {
     this.add({ kind: 'skipped', ...times, dismissed });
     const { unresolved, missed } = this.summary;
@@ -120,8 +133,7 @@ export class Ledger {
     const { fireTimeMs, startedAtMs: nowMs } = run;
     const { owed } = this;
     // What is owed outlasts the option, so that a rollback hides nothing.
-    if (run.runsAll)
-      this.#set({ owed: { times: [], ...owed, sinceMs: owed?.sinceMs ?? Math.max(0, this.view.claimMs) } });
+    if (run.runsAll) this.beginOwing();
     else if (owed && !runsAll(this.view)) this.#set({ owed: { ...owed, sinceMs: null } });
     const overtaken = slot === 'run' && fireTimeMs > this.view.claimMs && awaitingRetry(this.view);
     if (overtaken) this.#wentWrong(withoutLabels(overtaken));

@@ -1,4 +1,5 @@
 import { Inject } from '@nestjs/common';
+import type { TestingModule } from '@nestjs/testing';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { Latchkey, type CronContext, type CronJob } from '../../index.js';
 import { whenAborted } from '../../jobs/waiting.js';
@@ -93,4 +94,22 @@ it.each([
   expect(events.includes('closed')).toBe(isPrompt);
   await Promise.all([closed, pass(10_000)]);
   expect(await outcomes()).toEqual(['succeeded']);
+});
+
+it('still makes a run that a shutdown hook asks for', async () => {
+  // The teardown closes the application again.
+  const flush = async () => events.length === 2 && events.push((await app.get(Latchkey).job('billing').run()).outcome);
+  const app: TestingModule = await start(({ save }) => save(1), flush);
+  await Promise.all([app.close(), pass(0)]);
+  expect(events).toEqual(['left', 'destroyed', 'succeeded']);
+});
+
+it('hands over a run that has stopped its own job, as to change the schedule', async () => {
+  const app = await start(() => undefined);
+  const job: CronJob = await app
+    .get(Latchkey)
+    .cron('moved', '2 0 * * *', (run) => job.stop().then(() => saveAndWait(run)), { catchUp: true, logger });
+  await pass(60_000);
+  await Promise.all([app.close(), pass(0)]);
+  expect(events).toEqual(['handed over', 'left', 'destroyed']);
 });
