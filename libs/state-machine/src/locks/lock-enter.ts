@@ -1,6 +1,6 @@
 import { commitRevision, type ApplyContext } from '../apply/apply-context.js';
 import { describe, outcomeOf } from './queue-changes.js';
-import { finish } from '../apply/steps.js';
+import type { Work } from '../apply/steps.js';
 import { at } from '../at.js';
 import { isOverQuota } from '../cluster/quota.js';
 import { key, revision, type Key } from '../ids.js';
@@ -24,7 +24,7 @@ import { grantHoldLease, startHold } from './timed-holds.js';
 
 const CALLER = /^[\w-]+$/;
 
-export function executeLockEnter(context: ApplyContext, command: EnterCommand): Outcome {
+export function executeLockEnter(context: ApplyContext, command: EnterCommand): Work<Outcome> {
   const { keySpace, leases, queues, hash } = context.state;
   const { names, leaseId, caller, terms, chain, value } = command;
   const maxNames = context.behaviour >= BEHAVIOURS.timedLocks ? MAX_LOCK_NAMES : FIRST_MAX_LOCK_NAMES;
@@ -55,8 +55,13 @@ export function executeLockEnter(context: ApplyContext, command: EnterCommand): 
   for (const token of chain) hash.mixNumber(token);
   queues.expect(request, ids);
   for (const each of keys) keySpace.put(each, { content: value, leaseId: request.attachedTo }, context.proposedAtMs);
-  finish(commitRevision(context));
-  return outcomeOf(context, at(request.entries, 0));
+  return commitKeys(context, request);
+}
+
+/** May pause, because a log entry can have dozens of requests for 256 locks. */
+function commitKeys(context: ApplyContext, request: LockRequest): Work<Outcome> {
+  const outcome = (): Outcome => outcomeOf(context, at(request.entries, 0));
+  return commitRevision(context)?.map(outcome) ?? outcome();
 }
 
 function isWellFormed({ names, caller, chain, terms }: EnterCommand): boolean {
@@ -71,7 +76,7 @@ function isWellFormed({ names, caller, chain, terms }: EnterCommand): boolean {
 }
 
 /** Handles a repeated request, in which one of the caller's keys already exists. Returns null for a new request. */
-function outcomeOfRetry(context: ApplyContext, command: EnterCommand, keys: readonly Key[]): Outcome | null {
+function outcomeOfRetry(context: ApplyContext, command: EnterCommand, keys: readonly Key[]): Work<Outcome> | null {
   const { keySpace, queues } = context.state;
   const existing = keys.find((each) => keySpace.get(each) !== null);
   if (existing === undefined) return null;
@@ -82,7 +87,7 @@ function outcomeOfRetry(context: ApplyContext, command: EnterCommand, keys: read
     return refusal('PERMITS_MISMATCH', revision(permits));
   if (!isSameRequest(entry, command)) return refusal('LOCK_TERMS_DIFFER');
   if (command.type === 'timedEnter' && entry.holding && entry.request !== null)
-    return startHold(context, command, entry.request) ?? outcomeOf(context, entry);
+    return startHold(context, command, entry.request) ?? commitKeys(context, entry.request);
   const blocker = entry.request?.entries.find(({ isAdmitted }) => !isAdmitted)?.queue.head ?? null;
   if (command.wait || blocker === null) return outcomeOf(context, entry);
   return { type: 'held', revision: keySpace.revision, holder: describe(blocker) };

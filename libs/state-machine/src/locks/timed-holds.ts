@@ -1,7 +1,7 @@
 // A timed hold is a granted request whose keys are attached to a lease of their own. Each ends with the other.
 import type { Steps } from '@latchkey/scheduler/steps';
-import { changeLease, commitRevision, type ApplyContext } from '../apply/apply-context.js';
-import { finish, Unfinished, type Work } from '../apply/steps.js';
+import { changeLease, type ApplyContext } from '../apply/apply-context.js';
+import { Unfinished, type Work } from '../apply/steps.js';
 import { endLease } from '../leases/lease-changes.js';
 import { MAX_LEASES_FOR_HOLDS } from '../limits.js';
 import { contentOf } from '../mvcc/stored-record.js';
@@ -25,7 +25,7 @@ export function grantHoldLease(
   return null;
 }
 
-/** Starts the hold of a request that was granted after a wait. A repeated command changes nothing. */
+/** Starts the hold of a request that was granted after a wait. The caller commits its keys. A repeated command changes nothing. */
 export function startHold(context: ApplyContext, command: TimedEnterCommand, request: LockRequest): Refusal | null {
   if (request.attachedTo === command.holdId) return null;
   if (request.attachedTo !== command.leaseId) return refusal('LOCK_TERMS_DIFFER');
@@ -37,7 +37,6 @@ export function startHold(context: ApplyContext, command: TimedEnterCommand, req
       { content: contentOf(record), leaseId: command.holdId },
       context.proposedAtMs,
     );
-  finish(commitRevision(context));
   return null;
 }
 
