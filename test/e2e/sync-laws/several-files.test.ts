@@ -18,6 +18,16 @@ describe('taking back a commit of two files', () => {
     return { service, files, revision: (await stage.config('base').get('host'))?.revision ?? 0 };
   }
 
+  it('a rollback over two commits advises the same rollback of the rest', async () => {
+    await using stage = newStage();
+    const { service, revision } = await committed(stage);
+    await exitsWith(0, stage.sync({ 'base.yaml': 'host: last', 'orders.yaml': 'user: last' }, { source: 'shop' }));
+    const text = await exitsWith(0, stage.command(`rollback base --to ${revision - 1}`, LAYERS));
+    const [, advice = ''] = /also changed orders.*latchkey config (.*)/.exec(text) ?? [];
+    await exitsWith(0, stage.command(`${advice.replace('<namespace>', 'orders')} --wait`, LAYERS));
+    expect(service.value).toEqual(OLD);
+  });
+
   it.each(['undo base --strict', 'undo base/host', 'rollback base --to %', 'rollback base/host --to %'])(
     '%s names the rest, and its advice finishes the job',
     async (line) => {

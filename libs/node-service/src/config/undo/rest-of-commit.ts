@@ -29,12 +29,18 @@ export function* restOfCommits(
       if (revisions.has(revision)) staying.set(revision, (staying.get(revision) ?? new Set<string>()).add(prefix));
       yield 2;
     }
+  const first = [...revisions].reduce((one, other) => Math.min(one, other));
+  // An undo is refused once a key has gone back further than its own change.
+  const adviceFor = (revision: number): string =>
+    revision === first
+      ? `To undo all of it: latchkey config undo ${namespace} --revision ${revision} --all`
+      : `To take each back as far: latchkey config rollback <namespace> --to ${first - 1}`;
   const notes = [...staying]
     .sort(([one], [other]) => other - one)
     .slice(0, MAX_NOTES)
     .map(([revision, prefixes]) =>
       noteOf(
-        `revision ${revision} also changed ${named([...prefixes], may)}, and that part stays. To undo all of it: latchkey config undo ${namespace} --revision ${revision} --all`,
+        `revision ${revision} also changed ${named([...prefixes], may)}, and that part stays. ${adviceFor(revision)}`,
       ),
     );
   const { revision: lastSync = 0 } = reader.syncRecords.get(own)?.head ?? {};
@@ -82,7 +88,7 @@ export function* otherSteps(
     ? []
     : [
         noteOf(
-          `a sync with --rollout stores each file at its own revision, so the commit of revision ${revision} may also have changed ${list}. To take back all of it, revert the commit, or undo each namespace`,
+          `a sync with --rollout stores each file at its own revision, so the commit of revision ${revision} may also have changed ${list}. To take back all of it, revert the commit, or undo only the namespaces that its sync has listed`,
         ),
       ];
 }
