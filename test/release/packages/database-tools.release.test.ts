@@ -162,7 +162,6 @@ export const orders = pgTable('orders', { id: integer().primaryKey() });`,
   });
 });
 
-// The WebAssembly engine fails in `db push` and `migrate dev`, so only a reset can be run.
 describe('Prisma', OPTIONS, () => {
   const schema = `${snippet('datasource').replace('provider =', 'url = env("DATABASE_URL")\n  provider =')}
 generator client {
@@ -178,7 +177,14 @@ model orders {
     'schema.prisma': schema,
     'default.prisma': schema.replace(/.*(schemas|@@schema).*/g, ''),
     'listed.prisma': schema.replace('["public"]', '["public", "latchkey"]'),
+    // The engine reads the catalog's types "char", "char"[] and name[], which the adapter takes only as text.
     'prisma.config.ts': `import { PrismaPg } from '@prisma/adapter-pg';
+import pg from 'pg';
+const { addFields } = pg.Result.prototype;
+const AS_TEXT = { 18: 1042, 1002: 1009, 1003: 1009 };
+pg.Result.prototype.addFields = function (fields) {
+  addFields.call(this, fields.map((field) => ({ ...field, dataTypeID: AS_TEXT[field.dataTypeID] ?? field.dataTypeID })));
+};
 export default {
   experimental: { adapter: true },
   engine: 'js',
@@ -187,6 +193,16 @@ export default {
   };
 
   describe.each(ROLES)('with a %s role', (roles) => {
+    it.each(['db push', 'migrate dev --name orders'])('leaves the store alone in %s', async (command) => {
+      const database = await SharedDatabase.create(roles);
+      const shell = await application(database, files);
+      // For the shadow database of `migrate dev`.
+      await queryOnce(database.logins.superuserUrl, `ALTER ROLE ${new URL(database.appUrl).username} CREATEDB`);
+      expect(await shell(`prisma ${command} --skip-generate`)).toEqual(SUCCESS);
+      expect(await database.appTables()).toContain('orders');
+      await database.expectWholeStore();
+    });
+
     it('resets only its own schema', async () => {
       const database = await SharedDatabase.create(roles);
       const shell = await application(database, files);
