@@ -56,8 +56,8 @@ export class CronTurns {
       if (decision?.type === 'wait') return 'early';
       if (decision?.type !== 'start' || host.stopping.aborted) return 'idle';
       if (host.draining?.aborted && decision.reason !== 'requested') return 'idle';
-      // A run that a shutdown hook asks for is not interrupted by that shutdown.
-      const stops = host.draining?.aborted === false ? [host.stopping, host.draining] : [host.stopping];
+      // A shutdown hook may be waiting for a requested run, so draining does not interrupt one.
+      const stops = host.draining && !decision.request ? [host.stopping, host.draining] : [host.stopping];
       // A replica that would not run the method leaves it to the next in the queue.
       if (this.current !== null || job.isSkippedHere?.() === true) return 'pending';
       const stored = await hold.begin(view, decision).catch((error: unknown) => {

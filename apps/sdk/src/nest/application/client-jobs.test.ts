@@ -113,3 +113,13 @@ it('hands over a run that has stopped its own job, as to change the schedule', a
   await Promise.all([app.close(), pass(0)]);
   expect(events).toEqual(['handed over', 'left', 'destroyed']);
 });
+
+it('lets a requested run with checkpoints finish for the hook that awaits it', async () => {
+  const work = ({ save }: CronContext) => save(1).then(() => new Promise((end) => setTimeout(end, 5_000)));
+  const app: TestingModule = await start(work, () => requested);
+  await pass(5_000);
+  const requested = app.get(Latchkey).job('billing').run();
+  await pass(0);
+  await Promise.all([app.close(), pass(5_000)]);
+  expect(await outcomes()).toEqual(['succeeded', 'succeeded']);
+});
