@@ -58,7 +58,7 @@ export function executeLockEnter(context: ApplyContext, command: EnterCommand): 
   return commitKeys(context, request);
 }
 
-/** May pause, because a log entry can have dozens of requests for 256 locks. */
+/** May pause, because a request can have 256 keys, each with a large owner. */
 function commitKeys(context: ApplyContext, request: LockRequest): Work<Outcome> {
   const outcome = (): Outcome => outcomeOf(context, at(request.entries, 0));
   return commitRevision(context)?.map(outcome) ?? outcome();

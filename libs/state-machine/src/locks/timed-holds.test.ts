@@ -112,12 +112,11 @@ it('a request for 65 locks needs cluster version 9, and stays malformed in an ol
   expect(machine.do(command)).toMatchObject({ code: 'MALFORMED' });
 });
 
-it('an entry of requests for 256 locks pauses after each step of keys', () => {
-  const machine = new TestMachine({ workPerStep: 1_024 });
-  const cart = (number: number): string => Array.from({ length: 256 }, (_, item) => `${number}/${item}`).join(' ');
+it('one request for 256 locks pauses after each step of keys', () => {
+  const machine = new TestMachine({ workPerStep: 16 });
   let pauses = 0;
   machine.run(grant(1));
   machine.onPause = () => void (pauses += 1);
-  machine.run(...Array.from({ length: 20 }, (_, number) => lockEnter(cart(number), 1)));
-  expect(pauses).toBeGreaterThanOrEqual(5);
+  machine.run(lockEnter(Array.from({ length: 256 }, (_, item) => item).join(' '), 1));
+  expect(pauses).toBeGreaterThanOrEqual(256 / 16);
 });
