@@ -360,10 +360,8 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
   JobHandle: subject(
     async (client, _cluster, method) => {
       const fails = method === 'dismiss';
-      const job = await client.cron(unique(), SCHEDULE, () => fails && Promise.reject(new Error('no bank')), {
-        logger,
-        catchUp: fails && 'all',
-      });
+      const bill = (): unknown => fails && Promise.reject(new Error('no bank'));
+      const job = await client.cron(unique(), SCHEDULE, bill, { logger, catchUp: fails && 'all' });
       if (fails) await client.job(job.name).run({ fireTime: new Date(1_000) });
       return client.job(job.name);
     },
