@@ -122,8 +122,9 @@ export class CronJobs {
         if (!stopping.aborted) logError(log, `${name} has stopped`, error);
       });
     });
-    const drain = async (): Promise<void> => {
-      draining.abort();
+    const drain = async (mode: 'stop' | 'wait'): Promise<void> => {
+      // A hook may wait for the next fire time, and without `catchUp` there is nothing to hand over.
+      if (job.catchUp || mode === 'wait') draining.abort();
       await scheduler.currentRun;
     };
     void running.then(addStartedWork(core, { label: name, stop: drain }));

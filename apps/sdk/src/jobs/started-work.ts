@@ -1,6 +1,6 @@
 import type { ClientCore } from '../client-core.js';
 
-type StartedWork = { readonly label: string; stop(): Promise<void> };
+type StartedWork = { readonly label: string; stop(mode: 'stop' | 'wait'): Promise<void> };
 
 const BY_CLIENT = new WeakMap<ClientCore, Set<StartedWork>>();
 

@@ -19,7 +19,8 @@ export type LatchkeyModuleOptions = ConnectOptions & {
   readonly runJobs?: boolean;
   /**
    * What shutdown does, before the first `onModuleDestroy`, about jobs and partitions that providers have started through
-   * the client. `stop`, the default, stops them and waits up to 2 s. `wait` waits up to half of `shutdownTimeoutMs`.
+   * the client. `stop`, the default, stops partitions and jobs with `catchUp`, and waits up to 2 s. `wait` stops all,
+   * and waits up to half of `shutdownTimeoutMs`.
    */
   readonly clientJobsAtShutdown?: 'stop' | 'wait' | 'ignore';
 };

@@ -123,3 +123,18 @@ it('lets a requested run with checkpoints finish for the hook that awaits it', a
   await Promise.all([app.close(), pass(5_000)]);
   expect(await outcomes()).toEqual(['succeeded', 'succeeded']);
 });
+
+it.each([
+  ['stop', 1],
+  ['wait', 0],
+])('with %s, a job without catchUp fires %i times during a hook', async (clientJobsAtShutdown, count) => {
+  const tick = vi.fn<() => void>();
+  const app = await start(
+    () => undefined,
+    () => events.length === 2 && new Promise((end) => setTimeout(end, 7_000)),
+    { clientJobsAtShutdown },
+  );
+  await app.get(Latchkey).cron('buffer', '@every 5s', tick);
+  await Promise.all([app.close(), pass(5_000).then(() => pass(2_000))]);
+  expect(tick).toHaveBeenCalledTimes(count);
+});

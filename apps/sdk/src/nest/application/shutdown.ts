@@ -67,11 +67,11 @@ export class Shutdown {
   /** They are kept apart from the decorated methods, so that the deadline does not close the client under a hook that awaits one. */
   private async stopClientJobs(stopping: RunningWork): Promise<void> {
     const core = CORES.get(this.runtime.client);
-    const mode = this.runtime.options.clientJobsAtShutdown;
+    const mode = this.runtime.options.clientJobsAtShutdown ?? 'stop';
     if (core === undefined || mode === 'ignore') return;
     for (const work of startedWorkOf(core))
       stopping
-        .track(work.label, work.stop())
+        .track(work.label, work.stop(mode))
         .catch((error: unknown) => logFailure(`${work.label} did not stop`, error));
     await (mode === 'wait' ? stopping.settled() : core.config.sleeps.outlasts(stopping.settled(), CLIENT_JOBS_WAIT_MS));
   }
