@@ -29,7 +29,7 @@ export type Situation = {
   readonly trialAfterMs: number | null;
   /** This process has in memory the state that the store last had. */
   readonly hasCopy: boolean;
-  /** It can open a connection, and has not displaced this owner before. */
+  /** It can open a connection, and has not displaced this owner before and then failed to load. */
   readonly mayRelieve: boolean;
 };
 
@@ -47,7 +47,10 @@ export function stanceOf(situation: Situation): Stance {
       comesFirst(other, self, owner) && !(owner?.state === 'loading' && isSame(owner, other));
     const { reason, forMs } = vacancy;
     if (forMs < DEFER_MS && standbys.some(isAwaited)) return FOLLOW;
-    const needsClient = isUnreached(self, owner) && forMs < ONE_WAY_MS;
+    // A better owner that is only paused would take the claim back, and two takeovers cost more than the pause.
+    const mayBePaused = owner?.state === 'active' && owner.heartbeat !== null;
+    const isWorse = mayBePaused && whyWorse(self, owner, self.data) !== null;
+    const needsClient = (isUnreached(self, owner) && forMs < ONE_WAY_MS) || (isWorse && forMs < DEFER_MS);
     return needsClient ? { type: 'offer', reason, isDue: true } : { type: 'claim', reason };
   }
   if (owner === null) return FOLLOW;

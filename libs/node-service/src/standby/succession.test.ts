@@ -10,9 +10,14 @@ class Process {
   private readonly own: Pick<ListedProcess, 'id' | 'name' | 'contact' | 'build'>;
   private readonly succession: Succession;
 
-  constructor(name: string) {
+  constructor(name: string, keyId = 'right') {
     const contact = { addresses: [], publicKey: name };
-    this.own = { id: name, name, contact, build: { version: '0.7.0', maxClusterVersion: 1 } };
+    this.own = {
+      id: name,
+      name,
+      contact,
+      build: { version: '0.7.0', maxClusterVersion: 1, keys: [{ id: keyId, check: keyId }] },
+    };
     this.succession = new Succession(this.own);
   }
 
@@ -22,7 +27,10 @@ class Process {
 
   serve({ hasOldSessions }: { hasOldSessions: boolean }): void {
     this.succession.sawOwner(this.own.id, this.listed);
-    this.succession.served(this.own.id, { store: 'sound', clusterVersion: 1, keyIds: null, hasOldSessions });
+    const [used, none] = [new Set(['right']), new Set<string>()];
+    const isRight = this.own.build.keys?.[0]?.id === 'right';
+    const keyIds = isRight ? { working: used, failing: none } : { working: none, failing: used };
+    this.succession.served(this.own.id, { store: 'sound', clusterVersion: 1, keyIds, hasOldSessions });
   }
 
   watch({ listed: owner, standbys }: Process, sees: 'link' | 'noLink' | 'vacancy', pausedMs = BEAT_MS): Stance {
@@ -112,4 +120,17 @@ describe('a third process beside a linked pair', () => {
     active.standbys = [third];
     expect(third.watch(active, 'noLink')).toMatchObject({ type: 'offer', isDue: true });
   });
+});
+
+it('a process with the wrong key sits out a short pause, and is relieved after each long one', () => {
+  const [right, wrong] = [new Process('a'), new Process('b', 'wrong')];
+  wrong.standbys = [right];
+  for (const _ of [1, 2]) {
+    right.serve({ hasOldSessions: false });
+    expect(wrong.watch(right, 'link').type).toBe('unfit');
+    expect(wrong.watch(right, 'vacancy')).toMatchObject({ type: 'offer', isDue: true });
+    expect(wrong.watch(right, 'vacancy', DEFER_MS).type).toBe('claim');
+    wrong.serve({ hasOldSessions: true });
+    expect(right.watch(wrong, 'link').type).toBe('claim');
+  }
 });

@@ -93,6 +93,7 @@ export class Succession {
       (key) => keyIds?.failing.has(key.id) !== false && !working.some(({ check }) => check === key.check),
     );
     this.data = { loadedBy: id, clusterVersion, keys: [...working, ...lacking] };
+    this.relieved = null;
     this.isOnTrial ||= this.isTrialAfterLoad;
     this.isTrialAfterLoad = false;
     if (!hasOldSessions) return;
