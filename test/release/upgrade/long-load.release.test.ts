@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { fillStore, FREQUENT_CHECKPOINTS, narrowLink } from '../../e2e/standby/long-load.js';
 import { PairProcess, startPair } from '../../e2e/standby/pair.js';
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
+import { freePorts } from '../../support/launcher/free-ports.js';
 import { Program, type Variables } from '../../support/launcher/program.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { Pooler } from '../../support/poolers.js';
@@ -80,6 +81,21 @@ describe('a load that outlasts the TTL', () => {
     await using pooler = await Pooler.pgbouncer((await createManagedDatabase()).url);
     const { active, options, expectKept } = await startFilled(pooler.url);
     await expectKept([await connect(options)], () => active.program.stop('SIGKILL'));
+  });
+
+  it('keeps a lock if the loading process crashes too, behind a pooler', { tags: ['pgbouncer'] }, async () => {
+    await using pooler = await Pooler.pgbouncer((await createManagedDatabase()).url);
+    const { active, standby } = await startFilled(pooler.url);
+    const [port] = await freePorts(1);
+    await using client = await connect({ endpoints: [standby.url, `http://127.0.0.1:${port}`] });
+    const lock = await client.lock('held').acquire();
+    await active.program.stop('SIGKILL');
+    await standby.program.printed(RENEWING);
+    const third = await PairProcess.start(pooler.url, { LATCHKEY_CLIENT_PORT: String(port) });
+    await sleep(1_000);
+    await standby.program.stop('SIGKILL');
+    await third.active();
+    expect(lock.signal.reason).toBeUndefined();
   });
 
   it('keeps a lock while the tokens jump', async () => {

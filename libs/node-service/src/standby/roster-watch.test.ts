@@ -67,3 +67,13 @@ it.for([
     expect(watch.view.processes.map((listed) => watch.isObsolete(listed))).toEqual([isObsolete]);
   },
 );
+
+it('replaces a pooled owner that crashes while it loads, but not one whose link may have timed out', () => {
+  const watch = new RosterWatch();
+  const vacancyAfter = (heartbeat: string, silentMs: number, hasLostLink = true): string | null => {
+    for (const pausedMs of [0, silentMs]) watch.take(viewOf('loading', { isPooled: true, heartbeat }), pausedMs);
+    return watch.vacancy(false, hasLostLink);
+  };
+  expect(vacancyAfter('1', UNLINKED_SILENCE_MS)).toBe('the link and the heartbeat of a have ended');
+  expect([vacancyAfter('2', SILENCE_MS, false), vacancyAfter('3', UNLINKED_SILENCE_MS)]).toEqual([null, null]);
+});

@@ -17,6 +17,8 @@ type Pulse = {
 export class RosterWatch {
   view: RosterView = { owner: null, unlistedHeartbeat: null, processes: [] };
   private pulses = new Map<string, Pulse>();
+  /** The last owner that fell silent before its link ended, which may therefore have only timed out. */
+  private stalledOwner: string | null = null;
   private ownerAtStart: string | null | undefined;
 
   /** @param isNeeded whether a process has something that this one lacks */
@@ -67,9 +69,11 @@ export class RosterWatch {
     const mayReturn = pulse.isExcused || isDatabaseSlow;
     if (owner.heartbeat === null)
       return mayReturn && pulse.silentMs < SILENCE_MS ? null : `the database session of ${owner.name} has ended`;
+    if (!hasLostLink && pulse.silentMs >= SILENCE_MS) this.stalledOwner = owner.id;
+    const mayBeBlocked = owner.state !== 'active' && owner.id === this.stalledOwner;
     // A pooler hides the end of a session, so the end of the link stands in for it.
-    const hasCrashed = hasLostLink && owner.isPooled === true && owner.state === 'active' && !mayReturn;
-    if (hasCrashed && pulse.silentMs >= UNLINKED_SILENCE_MS)
+    const hasCrashed = hasLostLink && owner.isPooled === true && !mayBeBlocked;
+    if (hasCrashed && pulse.silentMs >= (mayReturn ? SILENCE_MS : UNLINKED_SILENCE_MS))
       return `the link and the heartbeat of ${owner.name} have ended`;
     return this.isSilent(owner) ? `the heartbeat of ${owner.name} has stopped` : null;
   }
