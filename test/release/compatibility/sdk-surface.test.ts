@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { ROOT } from '../../repo/rules/source-files.js';
 import { RELEASE_0_1, RELEASE_0_2, RELEASES_SINCE_0_2 } from './fixture.js';
 import { sdkBreaks, type PackageSurface } from './surface/sdk-breaks.js';
@@ -25,14 +25,20 @@ function breaksAfterEdit(from: string, to: string): string[] {
 }
 
 describe('the declarations of both packages', () => {
-  it('keep everything that the releases declared', () => {
+  let current: PackageSurface;
+
+  beforeAll(() => {
     const entryPoints = readEntryPoints(ROOT);
-    const current = { entryPoints, declarations: emitDeclarations(ROOT, entryPoints) };
+    current = { entryPoints, declarations: emitDeclarations(ROOT, entryPoints) };
+  });
+
+  it('keep everything that 0.1.0 declared', () => {
     expect(sdkBreaks(surfaceOf(RELEASED), current)).toEqual([]);
-    for (const release of RELEASES_SINCE_0_2) {
-      const released = surfaceOf(release.text('declarations.txt'), release.json('entry-points.json'));
-      expect(sdkBreaks(released, current), release.name).toEqual([]);
-    }
+  });
+
+  it.each(RELEASES_SINCE_0_2)('keep everything that $name declared', (release) => {
+    const released = surfaceOf(release.text('declarations.txt'), release.json('entry-points.json'));
+    expect(sdkBreaks(released, current)).toEqual([]);
   });
 
   it.each(RELEASES_SINCE_0_2.slice(1))('can be imported by every specifier of $name', (release) => {

@@ -41,6 +41,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
   const samples: Readonly<Record<string, readonly Sample[]>> = {
     accept: plain('text/event-stream'),
     after: plain(lease),
+    all: plain(true),
     'action author caller comment identity reason search': plain('someone'),
     'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision unchangedSince': revisions,
     // A folder needs `plan` only to ask a running instance, which e2e/sync/services.test.ts checks.
