@@ -24,11 +24,11 @@ export class CronPresence {
   /** Aborts when the replica's record must be written again. */
   #shown = new AbortController();
 
-  /** @throws InvalidArgumentError if no cluster could store the job, which would then have no status and no controls */
+  /** @throws InvalidArgumentError if no cluster could store the schedule, from which a backlog is counted. Other jobs fire without it */
   constructor(private readonly store: FullStorage) {
-    if (Buffer.byteLength(JSON.stringify(this.#record)) > MAX_VALUE_BYTES)
+    if (store.job.runsAll && Buffer.byteLength(JSON.stringify(this.#record)) > MAX_VALUE_BYTES)
       throw new InvalidArgumentError(
-        `the schedule of the job ${store.job.name} is too long: its record exceeds ${MAX_VALUE_BYTES / 1_024} KiB`,
+        `the schedule of the job ${store.job.name} is too long for catchUp 'all': its record exceeds ${MAX_VALUE_BYTES / 1_024} KiB`,
         { details: { field: 'expression' } },
       );
   }

@@ -17,17 +17,12 @@ it.each(['', '90', '0s', '-5s', '999ms', '367d', '1M', '5 minutes', '1s!'])('@ev
   expect(() => parseSchedule(`@every ${text}`, 'UTC')).toThrow('an interval');
 });
 
-it('refuses an expression that no cluster could store, in a short message', () => {
-  expect(() => parseSchedule(`${'1,'.repeat(285_000)}1 * * * *`, 'UTC')).toThrow(/^.{100} is longer than 512 KiB$/);
-  expect(parseSchedule(`${'1,'.repeat(5_000)}1 * * * *`, 'UTC')(0)).toBe(60_000);
-});
-
-it('a job with any accepted expression has a status, also after another as long', async () => {
+it("with catchUp 'all', any accepted expression has a status, also after another as long", async () => {
   const fleet = await CronFleet.start();
   const padded = (length: number): string => '0 3 * * *'.padEnd(length);
-  await expect(fleet.add({}, padded(512 * 1_024))).rejects.toThrow('too long');
+  await expect(fleet.add({ catchUp: 'all' }, padded(512 * 1_024))).rejects.toThrow('too long');
   for (const length of [523_000, 523_001]) {
-    const { job } = await fleet.add({}, padded(length));
+    const { job } = await fleet.add({ catchUp: 'all' }, padded(length));
     expect((await fleet.controls.status())?.schedules[0]?.expression.length).toBe(length);
     await job.stop();
   }

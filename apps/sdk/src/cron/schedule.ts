@@ -1,4 +1,4 @@
-import { CRONER_OPTIONS, MAX_VALUE_BYTES } from '@latchkey/contracts';
+import { CRONER_OPTIONS } from '@latchkey/contracts';
 import { parseInterval, type Schedule } from '@latchkey/job-status';
 import { Cron } from 'croner';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
@@ -10,11 +10,6 @@ export function parseSchedule(
   timezone: string,
   subject: string = `the schedule '${expression}'`,
 ): Schedule {
-  // The cluster could not store it. The subject may quote all of it.
-  if (typeof expression === 'string' && Buffer.byteLength(expression) > MAX_VALUE_BYTES)
-    throw new InvalidArgumentError(`${subject.slice(0, 100)} is longer than ${MAX_VALUE_BYTES / 1_024} KiB`, {
-      details: { field: 'expression' },
-    });
   try {
     // croner also takes a Date, for a single run.
     if (!['String', 'Date'].includes(kindOf(expression)) || expression === '')
