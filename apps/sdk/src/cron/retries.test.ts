@@ -47,6 +47,19 @@ describe.each([false, true, 'all'] as const)('retry (catchUp: %s)', (catchUp) =>
     expect([fleet.calls.length, await fleet.shown()]).toEqual([2, 'ok: -']);
   });
 
+  it('has its whole time to start after a long pause', async () => {
+    await start();
+    await fleet.finish('no bank');
+    await fleet.controls.pause();
+    await fleet.last.job.stop();
+    await fleet.add({ catchUp });
+    await fleet.goTo('01T09:00');
+    await fleet.controls.resume();
+    expect(await fleet.shown()).toBe('running: -');
+    await fleet.pass(31_000);
+    expect(await fleet.shown()).toBe('failed: failed');
+  });
+
   it("gives way to the next fire time, unless catchUp is 'all'", async () => {
     await start();
     await fleet.finish('no bank');

@@ -155,7 +155,7 @@ export async function readJobHistory(store: ControlStore, name: string): Promise
   const { view, ledger, running } = await readJob(store, name);
   for (const run of running) ledger.add({ kind: 'run', ...run });
   const last = running[0] ?? (view.run && runOf(view.run, false));
-  if (!isWorkingOff(view, last, store.nowMs())) ledger.addUnstarted(store.nowMs() - MISSED_AFTER_MS);
+  if (!isWorkingOff(ledger, last, store.nowMs())) ledger.addUnstarted(store.nowMs() - MISSED_AFTER_MS);
   const { history } = ledger;
   if (!isJob(view) && history.length === 0) throw noSuchJob(name);
   return history.toReversed();

@@ -72,7 +72,7 @@ export function factsOf(view: JobView, ledger: Ledger, { nowMs, isAlive, stalled
   // A run that blocks its event loop cannot store that it has timed out.
   const timeoutAtMs = running?.timedOutAtMs ?? (running?.startedAtMs ?? 0) + (running?.timeoutMs ?? Infinity);
   const isScheduled = replicas.length > 0 && pause === null;
-  const retrying = retryOf(view, running !== null, nowMs);
+  const retrying = retryOf(ledger, running !== null, nowMs);
   const { owed } = ledger;
   return {
     name,
@@ -82,7 +82,7 @@ export function factsOf(view: JobView, ledger: Ledger, { nowMs, isAlive, stalled
     lastRun,
     lastSuccessAtMs: lastSuccess?.endedAtMs ?? null,
     failureCount,
-    missedSinceMs: isWorkingOff(view, lastRun, nowMs) ? null : finiteOrNull(missedMs),
+    missedSinceMs: isWorkingOff(ledger, lastRun, nowMs) ? null : finiteOrNull(missedMs),
     overdueSinceMs: dueMs < nowMs ? dueMs : null,
     stalledSinceMs: running === null ? null : stalledSinceMs,
     stuckSinceMs: timeoutAtMs + STUCK_AFTER_MS < nowMs ? timeoutAtMs : null,
@@ -94,22 +94,24 @@ export function factsOf(view: JobView, ledger: Ledger, { nowMs, isAlive, stalled
   };
 }
 
-function retryOf(view: JobView, isRunning: boolean, nowMs: number): JobFacts['retrying'] {
+function retryOf(ledger: Ledger, isRunning: boolean, nowMs: number): JobFacts['retrying'] {
+  const { view } = ledger;
   const { run, pause, schedules } = view;
   if (!run?.retry) return undefined;
   const { attempt, attempts, atMs } = run.retry;
   const current = { fireTimeMs: run.fireTimeMs, attempt, attempts, atMs: null };
   if (atMs === undefined) return isRunning && run.outcome === 'running' && attempt > 1 ? current : undefined;
   const isOvertaken = awaitingRetry(view) === null || (!run.runsAll && nextOfAny(schedules, atMs) <= nowMs);
-  const hasLapsed = pause === null && !isRunning && atMs + RETRY_LAPSE_MS < nowMs;
+  const dueMs = Math.max(atMs, ...ledger.history.map((event) => (event.kind === 'resumed' ? event.atMs : 0)));
+  const hasLapsed = pause === null && !isRunning && dueMs + RETRY_LAPSE_MS < nowMs;
   return isOvertaken || hasLapsed ? undefined : { ...current, attempt: attempt + 1, atMs };
 }
 
 /** Whether fire times without a run only wait for their turn. */
-export function isWorkingOff(view: JobView, lastRun: LastRun | null, nowMs: number): boolean {
-  if (!lastRun?.runsAll || view.pause !== null) return false;
+export function isWorkingOff(ledger: Ledger, lastRun: LastRun | null, nowMs: number): boolean {
+  if (!lastRun?.runsAll || ledger.view.pause !== null) return false;
   const isBusy = lastRun.outcome === 'running' || nowMs < (lastRun.endedAtMs ?? 0) + MISSED_AFTER_MS;
-  return isBusy || retryOf(view, false, nowMs) !== undefined;
+  return isBusy || retryOf(ledger, false, nowMs) !== undefined;
 }
 
 /** What is owed, without what the replicas are seeing to: the backlog, a retry, and a run that is late or resumed. */

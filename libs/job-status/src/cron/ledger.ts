@@ -21,7 +21,7 @@ export class Ledger {
   #parsed: readonly JobEvent[] | undefined;
 
   constructor(
-    private readonly view: JobView,
+    readonly view: JobView,
     isAlive: IsAlive,
   ) {
     this.summary = view.summary;
