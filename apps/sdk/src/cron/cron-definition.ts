@@ -67,8 +67,15 @@ export type CronHost = {
   readonly client: { readonly kv: KvClient; lock(name: string): LockHandle };
   readonly clock: JobClock;
   readonly stopping: AbortSignal;
-  /** Aborts when a shutdown begins whose hooks may still ask for a run. The replica then starts no other. */
-  readonly draining?: AbortSignal;
+  /** The steps before `stopping`, in a shutdown whose hooks may still need the job. */
+  readonly shutdown?: {
+    /** Runs go on, but one that throws may have lost its pool. */
+    readonly began: AbortSignal;
+    /** Only requested runs start or go on. */
+    readonly draining: AbortSignal;
+    /** Whether the application itself waits for a requested run. */
+    isAwaited(): boolean;
+  };
   readonly problems: Problems;
   readonly log: JobLog;
   /** False once a run that has been claimed may no longer start. */

@@ -6,7 +6,7 @@ import { logError } from '../jobs/failures.js';
 import { GLOBAL_CLOCK } from '../jobs/job-clock.js';
 import { logTo, type JobLogger } from '../jobs/job-logger.js';
 import { Problems } from '../jobs/problems.js';
-import { addStartedWork } from '../jobs/started-work.js';
+import { StartedWork, type StopMode } from '../jobs/started-work.js';
 import { childController } from '../jobs/waiting.js';
 import { enclosingFrames } from '../locks/call-chain.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../option-checks.js';
@@ -103,7 +103,10 @@ export class CronJobs {
     const problems = new Problems(stopping, log, clock);
     const host = { client: this.#client, clock, log, stopping, problems, areProvidersUp: true };
     const draining = new AbortController();
-    const scheduler = new CronScheduler({ ...host, draining: draining.signal }, job);
+    const started = StartedWork.of(core);
+    const isAwaited = (): boolean => started.requests.labels.includes(name);
+    const shutdown = { began: started.shutdown.signal, draining: draining.signal, isAwaited };
+    const scheduler = new CronScheduler({ ...host, shutdown }, job);
     let running = Promise.resolve();
     let withdrawn: Promise<unknown> | undefined;
     const stop = async (): Promise<void> => {
@@ -122,12 +125,14 @@ export class CronJobs {
         if (!stopping.aborted) logError(log, `${name} has stopped`, error);
       });
     });
-    const drain = async (mode: 'stop' | 'wait'): Promise<void> => {
+    const drain = async (mode: StopMode): Promise<void> => {
       // A hook may wait for the next fire time, and without `catchUp` there is nothing to hand over.
       if (job.catchUp || mode === 'wait') draining.abort();
-      await scheduler.currentRun;
+      if (mode === 'last') life.abort();
+      // After the last hook, only a run that has been told to return is worth a wait.
+      if (mode !== 'last' || scheduler.current?.run.isHandedOver) await scheduler.current?.over;
     };
-    void running.then(addStartedWork(core, { label: name, stop: drain }));
+    void running.then(started.add({ label: name, stop: drain }));
     return { name, stop, [Symbol.asyncDispose]: stop };
   }
 

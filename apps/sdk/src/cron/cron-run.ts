@@ -39,14 +39,21 @@ export class CronRun {
     this.#abort = childController(hold.signal);
   }
 
-  /** Resolves to whether the run came to an end that is not repeated. @param stops each aborts when a shutdown begins */
-  perform(stops: readonly AbortSignal[]): Promise<boolean> {
+  get isHandedOver(): boolean {
+    return this.#state.isHandedOver === true;
+  }
+
+  /** Resolves to whether the run came to an end that is not repeated. */
+  perform(isRequested: boolean): Promise<boolean> {
     const { job, closing } = this.scope;
-    if (job.catchUp) watchUncaughtErrors(this.#watching.signal, () => this.send('uncaught'));
-    for (const signal of job.catchUp ? [...stops, closing] : [])
-      if (signal.aborted) this.#stopBegan();
-      // A run that stops its own job is not interrupted by that.
-      else this.#on(signal, () => this.hold.isCaller() || this.#stopBegan());
+    const { stopping, shutdown } = this.scope.host;
+    if (job.catchUp) {
+      watchUncaughtErrors(this.#watching.signal, () => this.send('uncaught'));
+      for (const signal of [stopping, closing]) this.#onStop(signal, 'stopping');
+      // A shutdown hook may be waiting for a requested run, and for its error.
+      if (shutdown && !isRequested) this.#onStop(shutdown.draining, 'stopping');
+      if (shutdown && !(isRequested && shutdown.isAwaited())) this.#onStop(shutdown.began, 'shutdown');
+    }
     this.#on(closing, () => this.send('closing'));
     this.#after(whenAborted(this.hold.signal), 'lockEnded');
     this.send('started');
@@ -107,10 +114,15 @@ export class CronRun {
     void whenAborted(this.#watching.signal).then(() => signal.removeEventListener('abort', listener));
   }
 
-  #stopBegan(): void {
-    // Of the promises that have settled, a race takes the first.
-    this.#hadThrown ??= failureOf(Promise.race([this.#result, Promise.resolve()])).then(Boolean);
-    this.send('stopping');
+  #onStop(signal: AbortSignal, event: 'shutdown' | 'stopping'): void {
+    const isEarlier = signal.aborted;
+    this.#on(signal, () => {
+      // A run that stops its own job is not interrupted by that.
+      if (!isEarlier && this.hold.isCaller()) return;
+      // Of the promises that have settled, a race takes the first.
+      this.#hadThrown ??= failureOf(Promise.race([this.#result, Promise.resolve()])).then(Boolean);
+      this.send(event);
+    });
   }
 
   async #callAndStore(): Promise<boolean> {
@@ -121,7 +133,8 @@ export class CronRun {
     const call = (): Promise<void> => this.#call(event.fireTime);
     const failure = await failureOf(observeCronRun(event, () => !isFinished(end()), call));
     const isLogged = outcomeOf(end()) === 'timedOut' && failure?.error === this.#abort.signal.reason;
-    if (failure && !isLogged) logError(host.log, `${job.name} failed`, failure.error, mask);
+    const what = `${job.name} ${isFinished(end()) ? 'failed' : 'was interrupted'}`;
+    if (failure && !isLogged) logError(host.log, what, failure.error, mask);
     this.#watching.abort();
     // A save that is still in flight must not bring back the checkpoint that a success deletes.
     if (this.stored.saves) await this.stored.saves;

@@ -30,9 +30,8 @@ export class CronScheduler {
     this.scope = this.#turns.scope;
   }
 
-  /** Resolves when the run in this process is over. */
-  get currentRun(): Promise<unknown> | undefined {
-    return this.#turns.current?.over;
+  get current(): CronTurns['current'] {
+    return this.#turns.current;
   }
 
   async prepare(): Promise<void> {

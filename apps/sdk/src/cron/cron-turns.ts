@@ -27,6 +27,8 @@ export class CronTurns {
   rested: Promise<void> = Promise.resolve();
   readonly misses: MissedRuns;
   #givenUpMs: number | null = null;
+  /** The fire times whose runs threw during this replica's shutdown, and would do so again. */
+  readonly #leftToOthers = new Set<number>();
 
   constructor(readonly scope: JobScope) {
     this.misses = new MissedRuns(scope.job.name, scope.host.log, scope.host.clock);
@@ -55,9 +57,8 @@ export class CronTurns {
       this.#logRefusal(view, decision);
       if (decision?.type === 'wait') return 'early';
       if (decision?.type !== 'start' || host.stopping.aborted) return 'idle';
-      if (host.draining?.aborted && decision.reason !== 'requested') return 'idle';
-      // A shutdown hook may be waiting for a requested run, so draining does not interrupt one.
-      const stops = host.draining && !decision.request ? [host.stopping, host.draining] : [host.stopping];
+      if (host.shutdown?.draining.aborted && decision.reason !== 'requested') return 'idle';
+      if (decision.reason === 'unfinished' && this.#leftToOthers.has(decision.fireTimeMs)) return 'idle';
       // A replica that would not run the method leaves it to the next in the queue.
       if (this.current !== null || job.isSkippedHere?.() === true) return 'pending';
       const stored = await hold.begin(view, decision).catch((error: unknown) => {
@@ -68,14 +69,14 @@ export class CronTurns {
       if (stored !== null) {
         if (decision.slot === 'run') this.claimedMs = decision.fireTimeMs;
         this.#logStart(view, decision);
-        return this.#run(hold, stored, decision.fireTimeMs, stops);
+        return this.#run(hold, stored, decision);
       }
       hold.context.lock.assertHeld();
     } while (!host.stopping.aborted);
     return 'idle';
   }
 
-  async #run(hold: Hold, stored: StoredRun, fireTimeMs: number, stops: readonly AbortSignal[]): Promise<Progress> {
+  async #run(hold: Hold, stored: StoredRun, { fireTimeMs, request }: Start): Promise<Progress> {
     const { host } = this.scope;
     try {
       hold.context.lock.assertHeld();
@@ -87,13 +88,14 @@ export class CronTurns {
     }
     const run = new CronRun(this.scope, hold, stored, fireTimeMs);
     const fromMs = host.clock.nowMs();
-    const over = run.perform(stops).finally(() => {
+    const over = run.perform(request !== undefined).finally(() => {
       // An abandoned run must not make the replica skip the fire time for which it made way.
       this.lastRun = { fromMs, toMs: run.returnedAtMs ?? fromMs };
       this.current = null;
     });
     this.current = { run, over };
     if (await over) return 'ran';
+    if (host.shutdown?.began.aborted && hold.state() !== 'lost') this.#leftToOthers.add(fireTimeMs);
     this.rested = host.clock.sleep(REST_MS, host.stopping);
     return 'pending';
   }

@@ -5,6 +5,7 @@ import type { DismissOptions, JobStatus, RunJobOptions } from '@latchkey/job-sta
 import type { ClientCore } from '../client-core.js';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { withControlStore } from '../jobs/sdk-control-store.js';
+import { StartedWork } from '../jobs/started-work.js';
 import { kindOf } from '../kv/exact-json.js';
 import { CHECKED_LATER, FUNCTION, optionCheck, SIGNAL, warningOnly } from '../option-checks.js';
 
@@ -53,7 +54,8 @@ export class JobHandle {
    */
   run(options: RunJobOptions = {}): Promise<JobRun> {
     options = checkRun(options);
-    return withControlStore(this.core, (store) => runJob(store, this.name, options));
+    const run = withControlStore(this.core, (store) => runJob(store, this.name, options));
+    return StartedWork.of(this.core).requests.track(this.name, run);
   }
 
   /** Skips the job's fire times until `resume()`, also after deploys. A run that has started goes on. */

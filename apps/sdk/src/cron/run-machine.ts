@@ -14,6 +14,8 @@ export type RunState = Readonly<{
   /** `stray`: it has outlasted its session and its grace. `detached`: the replica has stopped watching it. */
   phase: 'running' | 'stray' | 'detached';
   stop?: 'stop' | 'crash';
+  /** The job itself has been stopped, and not only the application around it. */
+  shouldMove?: true;
   uncaughtAtMs?: number;
   timedOutAtMs?: number;
   isHandedOver?: true;
@@ -26,7 +28,7 @@ export type RunState = Readonly<{
 
 type Timer = 'timeout' | 'releaseIsOld' | keyof typeof GRACE_MS;
 type Settled = 'returned' | 'threw' | 'threwBeforeStop';
-type Notice = 'uncaught' | 'stopping' | 'closing' | 'saving' | 'saveRefused' | 'lockEnded' | 'wanted';
+type Notice = 'uncaught' | 'shutdown' | 'stopping' | 'closing' | 'saving' | 'saveRefused' | 'lockEnded' | 'wanted';
 
 /** Each event carries the facts that others own, so the order in which they report a change does not matter. */
 export type RunEvent = Readonly<{
@@ -57,11 +59,10 @@ export function step(run: RunState, event: RunEvent): Step {
       return event.lock === 'lost' ? [run] : [run, overdueCheck(run, event)];
     case 'uncaught':
       return [{ ...run, uncaughtAtMs: event.nowMs }];
+    case 'shutdown':
+      return stopBegan(run, event);
     case 'stopping':
-      if (run.stop !== undefined) return [run];
-      if (event.nowMs - (run.uncaughtAtMs ?? -Infinity) < UNCAUGHT_MS)
-        return handOver({ ...run, stop: 'crash' }, event);
-      return handOver({ ...run, stop: 'stop' }, event, { type: 'note', note: { interruptedBy: 'stop' } });
+      return stopBegan({ ...run, shouldMove: true }, event);
     case 'saving':
       return handOver(run, event);
     case 'saveRefused':
@@ -111,9 +112,15 @@ function overdueCheck({ job, fireTimeMs, nextFireMs }: RunState, { nowMs }: RunE
   return { type: 'warn', message };
 }
 
+function stopBegan(run: RunState, event: RunEvent): Step {
+  if (run.stop !== undefined) return handOver(run, event);
+  if (event.nowMs - (run.uncaughtAtMs ?? -Infinity) < UNCAUGHT_MS) return handOver({ ...run, stop: 'crash' }, event);
+  return handOver({ ...run, stop: 'stop' }, event, { type: 'note', note: { interruptedBy: 'stop' } });
+}
+
 /** A run that uses checkpoints loses nothing by moving. Any other may finish here, and its signal does not abort. */
 function handOver(run: RunState, { canMove }: RunEvent, ...first: RunEffect[]): Step {
-  if (run.stop === undefined || !canMove) return [run, ...first];
+  if (!run.shouldMove || !canMove) return [run, ...first];
   const message = `this replica is stopping, and another will resume ${run.job.name}`;
   return [{ ...run, isHandedOver: true }, ...first, { type: 'handOver', message }];
 }

@@ -1,14 +1,34 @@
+import { setMaxListeners } from 'node:events';
 import type { ClientCore } from '../client-core.js';
+import { RunningWork } from './waiting.js';
 
-type StartedWork = { readonly label: string; stop(mode: 'stop' | 'wait'): Promise<void> };
+/** `stop` and `wait` come before the application's shutdown hooks, and `last` after them. */
+export type StopMode = 'stop' | 'wait' | 'last';
+type Work = { readonly label: string; stop(mode: StopMode): Promise<void> };
 
-const BY_CLIENT = new WeakMap<ClientCore, Set<StartedWork>>();
+const BY_CLIENT = new WeakMap<ClientCore, StartedWork>();
 
-/** Lets the Nest module find a job or group that a provider has started. Call the result when it has ended. */
-export function addStartedWork(core: ClientCore, work: StartedWork): () => void {
-  const started = BY_CLIENT.get(core) ?? new Set();
-  BY_CLIENT.set(core, started.add(work));
-  return () => void started.delete(work);
+/** Lets the Nest module reach the jobs and groups that providers have started through a client. */
+export class StartedWork {
+  readonly all: Set<Work> = new Set();
+  /** Aborts when the application's shutdown begins. */
+  readonly shutdown: AbortController = new AbortController();
+  /** Labelled with the jobs for whose requested runs this client waits. */
+  readonly requests: RunningWork = new RunningWork();
+
+  private constructor() {
+    setMaxListeners(0, this.shutdown.signal);
+  }
+
+  static of(core: ClientCore): StartedWork {
+    const started = BY_CLIENT.get(core) ?? new StartedWork();
+    BY_CLIENT.set(core, started);
+    return started;
+  }
+
+  /** Call the result when the work has ended. */
+  add(work: Work): () => void {
+    this.all.add(work);
+    return () => void this.all.delete(work);
+  }
 }
-
-export const startedWorkOf = (core: ClientCore): readonly StartedWork[] => [...(BY_CLIENT.get(core) ?? [])];

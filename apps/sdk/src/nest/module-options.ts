@@ -18,11 +18,11 @@ export type LatchkeyModuleOptions = ConnectOptions & {
   /** False: this process takes locks and reads settings, but joins no election or partition group, runs no cron job and takes no part in roll-outs. */
   readonly runJobs?: boolean;
   /**
-   * What shutdown does, before the first `onModuleDestroy`, about jobs and partitions that providers have started through
-   * the client. `stop`, the default, stops partitions and jobs with `catchUp`, and waits up to 2 s. `wait` stops all,
-   * and waits up to half of `shutdownTimeoutMs`.
+   * When shutdown stops the jobs and partitions that providers have started through the client. `keep`, the default: after
+   * the last hook. `stop`: partitions and jobs with `catchUp` before the first hook, with a wait of up to 2 s. `wait`: all
+   * before the first hook, with a wait of up to half of `shutdownTimeoutMs`.
    */
-  readonly clientJobsAtShutdown?: 'stop' | 'wait' | 'ignore';
+  readonly clientJobsAtShutdown?: 'keep' | 'stop' | 'wait';
 };
 
 export interface LatchkeyOptionsFactory {
@@ -49,14 +49,14 @@ export const uniqueModuleProvider = (): Provider => ({ provide: 'LATCHKEY_MODULE
 export function connectOptionsOf({
   shutdownTimeoutMs = 0,
   runJobs = true,
-  clientJobsAtShutdown = 'stop',
+  clientJobsAtShutdown = 'keep',
   ...options
 }: LatchkeyModuleOptions): ConnectOptions {
   // The text of an environment variable would count as true.
   if (typeof runJobs !== 'boolean')
     throw new InvalidArgumentError('runJobs must be true or false', { details: { field: 'runJobs' } });
-  if (!['stop', 'wait', 'ignore'].includes(clientJobsAtShutdown))
-    throw new InvalidArgumentError("clientJobsAtShutdown must be 'stop', 'wait' or 'ignore'", {
+  if (!['keep', 'stop', 'wait'].includes(clientJobsAtShutdown))
+    throw new InvalidArgumentError("clientJobsAtShutdown must be 'keep', 'stop' or 'wait'", {
       details: { field: 'clientJobsAtShutdown' },
     });
   if (!Number.isInteger(shutdownTimeoutMs) || shutdownTimeoutMs < 0 || shutdownTimeoutMs > MAX_SHUTDOWN_TIMEOUT_MS)

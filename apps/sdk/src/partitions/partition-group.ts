@@ -8,7 +8,7 @@ import { logTo } from '../jobs/job-logger.js';
 import { Problems } from '../jobs/problems.js';
 import { jsonOf } from '../jobs/records.js';
 import { withControlStore } from '../jobs/sdk-control-store.js';
-import { addStartedWork } from '../jobs/started-work.js';
+import { StartedWork } from '../jobs/started-work.js';
 import { CHECKED_LATER, optionCheck } from '../option-checks.js';
 import { countMismatch } from './count-guard.js';
 import { Member, memberOf } from './member.js';
@@ -68,7 +68,7 @@ export class PartitionGroup implements AsyncDisposable {
       await member.leave();
       throw error;
     });
-    member.onLeft = addStartedWork(core, { label: member.label, stop: () => member.leave() });
+    member.onLeft = StartedWork.of(core).add({ label: member.label, stop: () => member.leave() });
     return this;
   }
 

@@ -8,6 +8,7 @@ import { cluster, startReplica, useReplicas } from '../test-support/replicas.js'
 useReplicas();
 
 const logger = { warn() {}, error() {} };
+const DEFAULT = { clientJobsAtShutdown: undefined };
 let events: string[];
 beforeEach(() => {
   events = [];
@@ -34,7 +35,7 @@ async function start(work: (context: CronContext) => unknown, destroy?: (job?: C
       return destroy?.(this.job);
     }
   }
-  const app = await startReplica({ providers: [Billing] }, options);
+  const app = await startReplica({ providers: [Billing] }, { clientJobsAtShutdown: 'stop', ...options });
   await pass(60_000);
   return app;
 }
@@ -47,14 +48,33 @@ const saveAndWait = async ({ save, signal }: CronContext) => {
   events.push('handed over');
 };
 
-it("hands over a provider's job and partitions before the provider is destroyed", async () => {
+it("with stop, hands over a provider's job and partitions before the provider is destroyed", async () => {
   await Promise.all([(await start(saveAndWait)).close(), pass(0)]);
   expect(events).toEqual(['handed over', 'left', 'destroyed']);
 });
 
-it('leaves them to the provider if told to ignore them', async () => {
-  await Promise.all([(await start(saveAndWait, undefined, { clientJobsAtShutdown: 'ignore' })).close(), pass(0)]);
-  expect(events[0]).toBe('destroyed');
+it('by default, hands them over after the hooks and before the client closes', async () => {
+  await Promise.all([(await start(saveAndWait, undefined, DEFAULT)).close(), pass(0)]);
+  expect(events).toEqual(['destroyed', 'handed over', 'left']);
+});
+
+it('by default, does not repeat a run that throws during a slow hook, and logs it as interrupted', async () => {
+  const error = vi.spyOn(logger, 'error');
+  const pool = new AbortController();
+  const work = vi.fn<() => Promise<void>>(() =>
+    whenAborted(pool.signal).then(() => Promise.reject(new Error('closed'))),
+  );
+  const destroy = () =>
+    pool.signal.aborted ||
+    new Promise((end) => {
+      pool.abort();
+      setTimeout(end, 8_000);
+    });
+  const closed = (await start(work, destroy, DEFAULT)).close();
+  for (let steps = 0; steps < 5; steps += 1) await pass(2_000);
+  await closed;
+  expect([work.mock.calls.length, await outcomes()]).toEqual([1, ['interrupted']]);
+  expect(String(error.mock.calls)).toContain('billing was interrupted: Error: closed');
 });
 
 it('repeats a run whose pool onModuleDestroy has closed', async () => {

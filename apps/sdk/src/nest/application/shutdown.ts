@@ -1,6 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { CORES } from '../../client-internals.js';
-import { startedWorkOf } from '../../jobs/started-work.js';
+import { StartedWork, type StopMode } from '../../jobs/started-work.js';
 import { logFailure, logger } from '../logging.js';
 import { RunningWork, TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
@@ -56,7 +56,12 @@ export class Shutdown {
     });
     runtime.stop();
     const clientJobs = new RunningWork();
-    const stopped = Promise.all([runtime.work.settled(), this.stopClientJobs(clientJobs)]);
+    const core = CORES.get(runtime.client);
+    if (core !== undefined) StartedWork.of(core).shutdown.abort();
+    // Any hook may wait for a provider's run or use its partitions, so stopping them now takes the option.
+    const mode = runtime.options.clientJobsAtShutdown ?? 'keep';
+    const early = mode === 'keep' ? [] : [this.stopClientJobs(mode, clientJobs)];
+    const stopped = Promise.all([runtime.work.settled(), ...early]);
     // Not the whole time: a method may end only when its provider's `onModuleDestroy` tells it to.
     const isLate = (await withTimeout(stopped, timeoutMs / 2)) === TIMED_OUT;
     const labels = [...(isLate ? runtime.work.labels : []), ...clientJobs.labels];
@@ -65,11 +70,10 @@ export class Shutdown {
   }
 
   /** They are kept apart from the decorated methods, so that the deadline does not close the client under a hook that awaits one. */
-  private async stopClientJobs(stopping: RunningWork): Promise<void> {
+  private async stopClientJobs(mode: StopMode, stopping: RunningWork): Promise<void> {
     const core = CORES.get(this.runtime.client);
-    const mode = this.runtime.options.clientJobsAtShutdown ?? 'stop';
-    if (core === undefined || mode === 'ignore') return;
-    for (const work of startedWorkOf(core))
+    if (core === undefined) return;
+    for (const work of StartedWork.of(core).all)
       stopping
         .track(work.label, work.stop(mode))
         .catch((error: unknown) => logFailure(`${work.label} did not stop`, error));
@@ -90,6 +94,8 @@ export class Shutdown {
   }
 
   private async close(): Promise<void> {
+    await this.drain();
+    if (!this.isOverdue) await Promise.race([this.stopClientJobs('last', new RunningWork()), this.deadline]);
     while (this.runtime.work.labels.length > 0) await this.drain();
     clearTimeout(this.deadlineTimer);
     await this.runtime.client.close();
