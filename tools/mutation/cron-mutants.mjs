@@ -137,7 +137,7 @@ export const CRON_MUTANTS = [
     id: 'retraction-hides-a-crash',
     breaks: 'a run that reports back takes an earlier crash out of the problems',
     file: 'libs/job-status/src/cron/ledger.ts',
-    find: 'const runs = this.#runs;',
+    find: 'const runs = this.runs;',
     replace: 'const runs = [];',
     tests: FOUND,
   },

@@ -26,16 +26,7 @@ export { firstFireTimeIn, isOffSchedule, latestFireMs, MAX_AHEAD_MS, MISSED_AFTE
 export { pauseJob, readJobHistory, removeJob, resumeJob, type JobControlResult } from './cron/job-controls.js';
 export type { JobEvent, JobRun, RunSlot } from './cron/job-events.js';
 export { JOB_PROBLEM_KINDS, type JobProblem } from './cron/job-problems.js';
-export {
-  hasSchedule,
-  isJob,
-  jobOf,
-  readJobView,
-  readLiveness,
-  revisionsOf,
-  viewOf,
-  type JobView,
-} from './cron/job-view.js';
+export { hasSchedule, isJob, jobOf, readJobView, readLiveness, viewOf, type JobView } from './cron/job-view.js';
 export { dismissJob, type DismissOptions } from './cron/job-controls.js';
 export { parseInterval } from './cron/intervals.js';
 export { backlogOf } from './cron/owed-times.js';

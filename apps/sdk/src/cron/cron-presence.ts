@@ -49,7 +49,6 @@ export class CronPresence {
   /** Stores this replica's schedules as the job's. With a lease, it shows the replica in the same transaction. */
   async define(nowMs: number, lease?: KeptLease): Promise<void> {
     const { store } = this;
-    const { schedules, runsAll } = store.job;
     const record = this.#record;
     const own = lease ? [{ key: store.keys.replicas + lease.id, value: JSON.stringify(record), isLeased: true }] : [];
     for (;;) {
@@ -58,8 +57,7 @@ export class CronPresence {
       this.#lease = lease ?? this.#lease;
       // An old replica that only updates its record must not take the job back from a new schedule.
       const isUpdate = this.#definedUnder === lease && own.some(({ key }) => view.records.has(key));
-      const { ifRevisions = {}, writes = [] } =
-        (isUpdate ? null : scheduleChange(view, schedules, nowMs, runsAll)) ?? {};
+      const { ifRevisions = {}, writes = [] } = (isUpdate ? null : scheduleChange(view, store.job, nowMs)) ?? {};
       if (writes.length + own.length === 0) return;
       if (await store.commit(view, { ifRevisions, writes: [...writes, ...own] })) return;
     }

@@ -1,8 +1,9 @@
 // What a replica writes when a run starts or ends, and when it brings a schedule. Pure, like the decision.
 import { isSameSchedule, MAX_VALUE_BYTES } from '@latchkey/contracts';
-import type { CronJobRecord, CronRunRecord, CronSchedule } from '@latchkey/contracts';
-import { hasSchedule, Ledger, MISSED_AFTER_MS, revisionsOf, runOf, viewOf } from '@latchkey/job-status';
+import type { CronJobRecord, CronRunRecord } from '@latchkey/contracts';
+import { hasSchedule, Ledger, MISSED_AFTER_MS, runOf, viewOf } from '@latchkey/job-status';
 import type { JobView, KeyChange, KeyWrite, RunSlot } from '@latchkey/job-status';
+import type { CronDefinition } from './cron-definition.js';
 import type { Start } from './decision.js';
 import { timeOf } from './missed-runs.js';
 
@@ -21,10 +22,7 @@ export const checkpointKey = ({ keys }: JobView, fireTimeMs: number): string => 
 /** Whether the run goes on from a checkpoint. A replica of 0.5 may have finished the fire time without deleting it. */
 export function resumesCheckpoint(view: JobView, { fireTimeMs, reason }: Start): boolean {
   if (reason === 'due' || !view.records.has(checkpointKey(view, fireTimeMs))) return false;
-  const last = new Ledger(view, () => false).history.findLast(
-    (event) => event.kind === 'run' && event.fireTimeMs === fireTimeMs,
-  );
-  return last?.kind !== 'run' || last.outcome !== 'succeeded';
+  return new Ledger(view, () => false).runs.findLast((run) => run.fireTimeMs === fireTimeMs)?.outcome !== 'succeeded';
 }
 
 /** For the holder of the job's lock. */
@@ -32,9 +30,7 @@ export function startChange(view: JobView, start: Start, record: CronRunRecord):
   const { keys, records, releasedToken } = view;
   const { slot, fireTimeMs, reason } = start;
   const ledger = new Ledger(view, ({ fencingToken }) => fencingToken === releasedToken);
-  const replaced = view[slot];
-  if (replaced?.outcome === 'running' && replaced.fencingToken === releasedToken)
-    ledger.add({ kind: 'run', ...replaced });
+  for (const replaced of ledger.running) if (replaced === view[slot]) ledger.add({ kind: 'run', ...replaced });
   ledger.addStart(record, slot);
   const own = checkpointKey(view, fireTimeMs);
   const kept = ledger.summary.owed ? MAX_OWED_CHECKPOINTS : MAX_OLD_CHECKPOINTS;
@@ -46,23 +42,12 @@ export function startChange(view: JobView, start: Start, record: CronRunRecord):
     .map(({ key }) => key);
   if (records.has(own) && !resumesCheckpoint(view, start)) stale.push(own);
   const taken = reason === 'requested' ? [keys.request] : [];
-  return {
-    ifRevisions: revisionsOf(view, [
-      keys.claim,
-      keys.run,
-      keys.extra,
-      keys.pause,
-      keys.summary,
-      keys.history,
-      ...taken,
-    ]),
-    writes: [
-      ...(slot === 'run' ? [{ key: keys.claim, value: timeOf(fireTimeMs) }] : []),
-      { key: keys[slot], value: JSON.stringify(record) + OUTCOME_PADDING },
-      ...[...taken, ...stale].map((key) => ({ key, value: null })),
-      ...ledger.writes,
-    ],
-  };
+  const writes = [
+    ...(slot === 'run' ? [{ key: keys.claim, value: timeOf(fireTimeMs) }] : []),
+    { key: keys[slot], value: JSON.stringify(record) + OUTCOME_PADDING },
+    ...[...taken, ...stale].map((key) => ({ key, value: null })),
+  ];
+  return ledger.change([keys.claim, keys.run, keys.extra, keys.pause, ...taken], [...writes, ...ledger.writes]);
 }
 
 /** Null if the records know nothing of the run, as after the job's removal. */
@@ -71,25 +56,17 @@ export function endChange(view: JobView, slot: RunSlot, record: CronRunRecord): 
   const { fencingToken, outcome, fireTimeMs } = record;
   const ledger = new Ledger(view, () => true);
   const isCurrent = view[slot]?.fencingToken === fencingToken;
-  if (!isCurrent && !ledger.history.some((each) => each.kind === 'run' && each.fencingToken === fencingToken))
-    return null;
+  if (!isCurrent && !ledger.runs.some((each) => each.fencingToken === fencingToken)) return null;
   ledger.addRun(runOf(record, false), isCurrent ? slot : null);
+  if (!isCurrent) return ledger.change([keys[slot]], ledger.writes);
   const own: KeyWrite[] = [{ key: keys[slot], value: JSON.stringify(record) }];
   if (outcome === 'succeeded') own.push({ key: checkpointKey(view, fireTimeMs), value: null });
-  return {
-    ifRevisions: revisionsOf(view, [keys[slot], keys.summary, keys.history]),
-    // Every reader finds a routine success in its slot, and the next start enters it.
-    writes: [...(isCurrent ? own : []), ...(isCurrent && ledger.isRoutine ? [] : ledger.writes)],
-  };
+  // Every reader finds a routine success in its slot, and the next start enters it.
+  return ledger.change([keys[slot]], ledger.isRoutine ? own : [...own, ...ledger.writes]);
 }
 
 /** Makes these the job's schedules, and keeps the former ones, which a rollback may bring back. Null if they are. */
-export function scheduleChange(
-  view: JobView,
-  schedules: readonly CronSchedule[],
-  nowMs: number,
-  runsAll: boolean = false,
-): KeyChange | null {
+export function scheduleChange(view: JobView, { schedules, runsAll }: CronDefinition, nowMs: number): KeyChange | null {
   const { keys, records, known, claimMs } = view;
   // Replicas before 0.5 stored only the claim.
   const firstMs = !records.has(keys.job) && claimMs > -Infinity ? Math.min(claimMs, nowMs) : nowMs;
@@ -120,10 +97,7 @@ export function scheduleChange(
   const ledger = new Ledger(view, () => true);
   if (isOptingIn) ledger.beginOwing();
   ledger.addUnstarted(nowMs - MISSED_AFTER_MS);
-  return {
-    ifRevisions: revisionsOf(view, [keys.job, keys.claim, keys.summary, keys.history]),
-    writes: [{ key: keys.job, value }, ...ledger.writes],
-  };
+  return ledger.change([keys.job, keys.claim], [{ key: keys.job, value }, ...ledger.writes]);
 }
 
 /** The view that a read would give after these writes, if nothing else has changed. */

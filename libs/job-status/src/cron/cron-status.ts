@@ -1,7 +1,7 @@
 import { STALLED_LABEL, type InstanceInfo } from '@latchkey/contracts';
 import { codeOf } from '../control-store.js';
 import { rangeOf, readAll, type KeyRecord, type RangeReader } from '../key-reader.js';
-import { factsOf, openOf, type JobFacts, type Observed } from './job-facts.js';
+import { factsOf, type JobFacts } from './job-facts.js';
 import { problemsOf, type JobProblem } from './job-problems.js';
 import { isJob, jobOf, readLiveness, viewOf, type JobView } from './job-view.js';
 import { Ledger } from './ledger.js';
@@ -50,11 +50,9 @@ export async function readJobs(
 
 /** Finds out whether a run that has reported no end has crashed, hangs, or is simply running. */
 export async function readJobStatus(source: JobSource, view: JobView, nowMs: number): Promise<JobStatus> {
-  const isAlive = await readLiveness(source.read, view);
-  const isHeld = [view.run, view.extra].some(
-    (run) => run?.outcome === 'running' && run.fencingToken !== view.releasedToken && isAlive(run),
-  );
-  return statusOf(view, { nowMs, isAlive, stalledSinceMs: isHeld ? await readStall(source, view.keys.claim) : null });
+  const ledger = new Ledger(view, await readLiveness(source.read, view));
+  const isHeld = ledger.running.some(({ fencingToken }) => fencingToken !== view.releasedToken);
+  return statusOf(ledger, nowMs, isHeld ? await readStall(source, view.keys.claim) : null);
 }
 
 async function readStall({ inspectLock }: JobSource, lock: string): Promise<number | null> {
@@ -66,10 +64,9 @@ async function readStall({ inspectLock }: JobSource, lock: string): Promise<numb
   }
 }
 
-export function statusOf(view: JobView, observed: Observed): JobStatus {
-  const ledger = new Ledger(view, observed.isAlive);
-  const job = factsOf(view, ledger, observed);
-  const problems = problemsOf(job, view, openOf(job, view, ledger.summary), observed.nowMs);
+export function statusOf(ledger: Ledger, nowMs: number, stalledSinceMs: number | null): JobStatus {
+  const job = factsOf(ledger, nowMs, stalledSinceMs);
+  const problems = problemsOf(job, ledger, nowMs);
   return { ...job, state: stateOf(job, problems[0]?.kind), problems, needsAttention: problems.length > 0 };
 }
 

@@ -3,10 +3,10 @@ import { ControlError, requesterOf, type ControlOptions, type ControlStore } fro
 import type { KeyWrite } from '../control-store.js';
 import { isFinished, runOf } from './outcomes.js';
 import { latestFireMs, MISSED_AFTER_MS } from './fire-times.js';
-import type { JobEvent, JobRun } from './job-events.js';
+import type { JobEvent } from './job-events.js';
 import { factsOf, isWorkingOff } from './job-facts.js';
 import { whoIgnoresControls } from './job-problems.js';
-import { isJob, readJobView, readLiveness, revisionsOf, type IsAlive, type JobView } from './job-view.js';
+import { isJob, readJobView, readLiveness } from './job-view.js';
 import { Ledger } from './ledger.js';
 import { backlogOf, covers, onlyAt, runsAll, spanOf } from './owed-times.js';
 import { timeText } from './schedules.js';
@@ -22,40 +22,27 @@ export type JobControlResult = {
   readonly warnings: readonly string[];
 };
 
-export type JobReading = {
-  readonly view: JobView;
-  readonly isAlive: IsAlive;
-  readonly ledger: Ledger;
-  readonly running: readonly JobRun[];
-};
-
-export async function readJob({ read }: ControlStore, name: string): Promise<JobReading> {
+export async function readJob({ read }: ControlStore, name: string): Promise<Ledger> {
   const view = await readJobView(read, name);
-  const isAlive = await readLiveness(read, view);
-  const running = [view.run, view.extra].flatMap((run) => (run?.outcome === 'running' && isAlive(run) ? run : []));
-  return { view, isAlive, ledger: new Ledger(view, isAlive), running };
+  return new Ledger(view, await readLiveness(read, view));
 }
 
-export const noSuchJob = (name: string): ControlError => new ControlError('NOT_FOUND', `there is no job ${name}`);
+const noSuchJob = (name: string): ControlError => new ControlError('NOT_FOUND', `there is no job ${name}`);
 
 /** Commits what `plan` makes of the job's records, and plans again if they have changed meanwhile. */
 export async function changeJob(
   store: ControlStore,
   name: string,
-  plan: (reading: JobReading) => readonly KeyWrite[],
-): Promise<JobReading & { readonly revision: number }> {
+  plan: (ledger: Ledger) => readonly KeyWrite[],
+): Promise<Pick<Ledger, 'view' | 'running'> & { readonly revision: number }> {
   for (let tries = 0; tries < MAX_TRIES; tries += 1) {
-    const reading = await readJob(store, name);
-    const { view } = reading;
+    const ledger = await readJob(store, name);
+    const { view, running } = ledger;
     if (!isJob(view)) throw noSuchJob(name);
-    const writes = plan(reading);
-    const { claim, run, extra, pause, request, summary, history, replicas } = view.keys;
-    const revision = await store.commit({
-      ifRevisions: revisionsOf(view, [claim, run, extra, pause, request, summary, history]),
-      ifNoneNewer: { prefix: replicas, revision: view.revision },
-      writes,
-    });
-    if (revision !== null) return { ...reading, revision };
+    const { claim, run, extra, pause, request, replicas } = view.keys;
+    const change = ledger.change([claim, run, extra, pause, request], plan(ledger));
+    const revision = await store.commit({ ...change, ifNoneNewer: { prefix: replicas, revision: view.revision } });
+    if (revision !== null) return { view, running, revision };
   }
   throw new ControlError('CONFLICT', `the records of ${name} kept changing, so nothing was done; try again`);
 }
@@ -63,10 +50,10 @@ export async function changeJob(
 /** Pausing a paused job replaces the author and the comment. */
 export async function pauseJob(store: ControlStore, name: string, options: ControlOptions): Promise<JobControlResult> {
   const by = requesterOf(store, options);
-  const { view, running } = await changeJob(store, name, ({ view: { keys }, ledger }) => {
+  const { view, running } = await changeJob(store, name, (ledger) => {
     ledger.addUnstarted(by.atMs - MISSED_AFTER_MS);
     ledger.add({ kind: 'paused', ...by });
-    return [{ key: keys.pause, value: JSON.stringify(by) }, ...ledger.writes];
+    return [{ key: ledger.view.keys.pause, value: JSON.stringify(by) }, ...ledger.writes];
   });
   const ignoring = whoIgnoresControls(view);
   const warnings = running.map(({ fireTimeMs }) => `the run of ${name} for ${timeText(fireTimeMs)} goes on`);
@@ -77,10 +64,10 @@ export async function pauseJob(store: ControlStore, name: string, options: Contr
 
 export async function resumeJob(store: ControlStore, name: string, options: ControlOptions): Promise<JobControlResult> {
   const by = requesterOf(store, options);
-  const { view, running } = await changeJob(store, name, ({ view: { keys, pause }, ledger }) => {
+  const { view, running } = await changeJob(store, name, (ledger) => {
     // Sent also if there is no pause, so that a caller without the grant is always refused.
-    const removal = { key: keys.pause, value: null };
-    if (pause === null) return [removal];
+    const removal = { key: ledger.view.keys.pause, value: null };
+    if (ledger.view.pause === null) return [removal];
     ledger.addUnstarted(by.atMs);
     ledger.add({ kind: 'resumed', ...by });
     return [removal, ...ledger.writes];
@@ -116,8 +103,8 @@ export type DismissOptions = ControlOptions & {
 export async function dismissJob(store: ControlStore, name: string, options: DismissOptions): Promise<void> {
   const by = requesterOf(store, options);
   const wantedMs = readFireTime(options.fireTime, Infinity);
-  await changeJob(store, name, ({ view, ledger, isAlive }) => {
-    const { unresolved } = factsOf(view, ledger, { nowMs: by.atMs, isAlive, stalledSinceMs: null });
+  await changeJob(store, name, (ledger) => {
+    const { unresolved } = factsOf(ledger, by.atMs);
     if (unresolved === undefined)
       throw new ControlError(
         'CONFLICT',
@@ -129,7 +116,7 @@ export async function dismissJob(store: ControlStore, name: string, options: Dis
         `${name} has no failed or missed fire time ${wantedMs === null ? '' : `${timeText(wantedMs)} `}to dismiss`,
       );
     // One span over a requested time that is ahead of the schedule would also cover a retry or the backlog.
-    const past = unresolved.filter(({ lastFireTimeMs }) => lastFireTimeMs <= view.claimMs);
+    const past = unresolved.filter(({ lastFireTimeMs }) => lastFireTimeMs <= ledger.view.claimMs);
     const groups = [past, ...unresolved.slice(past.length).map((each) => [each])].filter(({ length }) => length > 0);
     for (const times of wantedMs === null ? groups.map(spanOf) : [onlyAt(wantedMs)]) ledger.dismiss(times, by);
     return ledger.writes;
@@ -152,7 +139,8 @@ export async function removeJob(store: ControlStore, name: string, options: Cont
 
 /** Newest first. */
 export async function readJobHistory(store: ControlStore, name: string): Promise<readonly JobEvent[]> {
-  const { view, ledger, running } = await readJob(store, name);
+  const ledger = await readJob(store, name);
+  const { view, running } = ledger;
   for (const run of running) ledger.add({ kind: 'run', ...run });
   const last = running[0] ?? (view.run && runOf(view.run, false));
   if (!isWorkingOff(ledger, last, store.nowMs())) ledger.addUnstarted(store.nowMs() - MISSED_AFTER_MS);

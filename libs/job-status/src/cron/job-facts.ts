@@ -50,12 +50,10 @@ export type JobFacts = {
   readonly unresolved?: readonly OwedTimes[];
 };
 
-/** What a job's records cannot tell. */
-export type Observed = { readonly nowMs: number; readonly isAlive: IsAlive; readonly stalledSinceMs: number | null };
-
 const finiteOrNull = (ms: number): number | null => (Number.isFinite(ms) ? ms : null);
 
-export function factsOf(view: JobView, ledger: Ledger, { nowMs, isAlive, stalledSinceMs }: Observed): JobFacts {
+export function factsOf(ledger: Ledger, nowMs: number, stalledSinceMs: number | null = null): JobFacts {
+  const { view, isAlive, owed } = ledger;
   const { name, schedules, replicas, claimMs, pause } = view;
   const { lastSuccess, failureCount, missed } = ledger.summary;
   const lastRun = lastRunOf(view, isAlive);
@@ -73,7 +71,6 @@ export function factsOf(view: JobView, ledger: Ledger, { nowMs, isAlive, stalled
   const timeoutAtMs = running?.timedOutAtMs ?? (running?.startedAtMs ?? 0) + (running?.timeoutMs ?? Infinity);
   const isScheduled = replicas.length > 0 && pause === null;
   const retrying = retryOf(ledger, running !== null, nowMs);
-  const { owed } = ledger;
   return {
     name,
     schedules,
@@ -131,11 +128,7 @@ function unresolvedOf(
 }
 
 /** The bad runs and the miss that any later success resolves. `unresolved` has the others. */
-export function openOf(
-  { retrying }: JobFacts,
-  view: JobView,
-  summary: JobSummary,
-): Pick<JobSummary, 'unresolved' | 'missed'> {
+export function openOf({ retrying }: JobFacts, { view, summary }: Ledger): Pick<JobSummary, 'unresolved' | 'missed'> {
   const sinceMs = summary.owed?.sinceMs ?? Infinity;
   const lapsed = retrying ? null : awaitingRetry(view);
   const runs = lapsed

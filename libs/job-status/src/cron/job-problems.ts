@@ -2,9 +2,10 @@ import type { CronReplicaRecord } from '@latchkey/contracts';
 import { ENDINGS, MAX_ATTEMPTS } from './outcomes.js';
 import { MAX_AHEAD_MS } from './fire-times.js';
 import { isInterval } from './intervals.js';
-import type { JobRun, JobSummary, OwedTimes } from './job-events.js';
-import type { JobFacts } from './job-facts.js';
+import type { JobRun, OwedTimes } from './job-events.js';
+import { openOf, type JobFacts } from './job-facts.js';
 import type { JobView } from './job-view.js';
+import type { Ledger } from './ledger.js';
 import { timeText } from './schedules.js';
 
 /** How long replicas may have different expressions, as they do during a deploy. */
@@ -30,12 +31,9 @@ export const JOB_PROBLEM_KINDS = [
 export type JobProblem = { readonly kind: (typeof JOB_PROBLEM_KINDS)[number]; readonly message: string };
 
 /** The one list from which the CLI, the SDK, the dashboard and the metrics tell what is wrong with a job. */
-export function problemsOf(
-  job: JobFacts,
-  view: JobView,
-  summary: Pick<JobSummary, 'unresolved' | 'missed'>,
-  nowMs: number,
-): readonly JobProblem[] {
+export function problemsOf(job: JobFacts, ledger: Ledger, nowMs: number): readonly JobProblem[] {
+  const { view } = ledger;
+  const summary = openOf(job, ledger);
   const { name, lastRun, stalledSinceMs, stuckSinceMs, overdueSinceMs, missedSinceMs } = job;
   const fireTime = timeText(lastRun?.fireTimeMs ?? 0);
   const problems = summary.unresolved.map((run) => problemOfRun(job, run));
@@ -92,22 +90,15 @@ function problemOfOwed(name: string, { outcome, fireTimeMs, lastFireTimeMs, erro
   return { kind: outcome === 'timedOut' ? 'failed' : outcome, message };
 }
 
-function problemOfRun(
-  { name, lastRun }: JobFacts,
-  { outcome, fireTimeMs, error, attempt, catchUp }: JobRun,
-): JobProblem {
-  const run = `${name}: its run for ${timeText(fireTimeMs)}`;
-  if (outcome === 'crashed')
-    return {
-      kind: outcome,
-      message: `${run} crashed${catchUp && attempt >= MAX_ATTEMPTS ? ' in its last attempt' : ''}`,
-    };
-  if (outcome === 'interrupted')
-    return { kind: outcome, message: `${run} was interrupted${error ? `: ${error}` : ''}` };
-  if (outcome === 'timedOut') return { kind: 'failed', message: `${run} timed out` };
+function problemOfRun({ name, lastRun }: JobFacts, run: JobRun): JobProblem {
+  const { outcome, error } = run;
+  const kind = outcome === 'crashed' || outcome === 'interrupted' ? outcome : 'failed';
+  const text = `${name}: its run for ${timeText(run.fireTimeMs)} ${ENDINGS[outcome === 'timedOut' ? outcome : kind]}`;
+  if (kind === 'crashed' && run.catchUp && run.attempt >= MAX_ATTEMPTS)
+    return { kind, message: `${text} in its last attempt` };
+  if (!error || kind === 'crashed' || outcome === 'timedOut') return { kind, message: text };
   // Beside a success, the error alone would not say which fire time is meant.
-  const subject = lastRun?.outcome === 'succeeded' ? `${run} failed` : name;
-  return { kind: 'failed', message: error ? `${subject}: ${error}` : `${run} failed` };
+  return { kind, message: `${kind === 'failed' && lastRun?.outcome !== 'succeeded' ? name : text}: ${error}` };
 }
 
 /** The replicas that obey neither a pause nor a request, or null if none is known. */

@@ -92,10 +92,6 @@ export const isJob = ({ claimMs, run, schedules }: JobView): boolean =>
 export const hasSchedule = (schedules: readonly CronSchedule[], wanted: CronSchedule): boolean =>
   schedules.some((each) => isSameSchedule(each, wanted));
 
-/** The conditions that these keys are still as the view has them. */
-export const revisionsOf = ({ records }: JobView, keys: readonly string[]): Record<string, number> =>
-  Object.fromEntries(keys.map((key) => [key, records.get(key)?.modRevision ?? 0]));
-
 export async function readJobView(read: RangeReader, name: string): Promise<JobView> {
   const { claim, job, run, extra, released, pause, request, summary, history, ...keys } = new CronKeys(name);
   const only = (key: string): Record<'from' | 'to', string> => ({ from: key, to: `${key}!` });

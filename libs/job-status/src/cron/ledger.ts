@@ -1,5 +1,5 @@
 import type { Requester } from '@latchkey/contracts';
-import type { KeyWrite } from '../control-store.js';
+import type { KeyChange, KeyWrite } from '../control-store.js';
 import { jsonIn } from '../key-reader.js';
 import { fireTimesIn, latestPlausible } from './fire-times.js';
 import type { FireTimes, JobEvent, JobRun, JobSummary, RunSlot } from './job-events.js';
@@ -22,7 +22,7 @@ export class Ledger {
 
   constructor(
     readonly view: JobView,
-    isAlive: IsAlive,
+    readonly isAlive: IsAlive,
   ) {
     this.summary = view.summary;
     const { run, extra, claimMs } = view;
@@ -41,6 +41,12 @@ export class Ledger {
   /** Oldest first. */
   get history(): readonly JobEvent[] {
     return this.#events.slice(-MAX_HISTORY_EVENTS);
+  }
+
+  get running(): readonly JobRun[] {
+    return [this.view.run, this.view.extra].flatMap((run) =>
+      run?.outcome === 'running' && this.isAlive(run) ? run : [],
+    );
   }
 
   get owed(): JobSummary['owed'] {
@@ -73,7 +79,7 @@ export class Ledger {
     return events;
   }
 
-  /** Commit them only while the summary and the history are as the view has them. */
+  /** Commit them through `change`. */
   get writes(): readonly KeyWrite[] {
     const { keys, summary } = this.view;
     const hasNews = this.#added.length > 0;
@@ -83,6 +89,16 @@ export class Ledger {
       ...(isSame ? [] : [{ key: keys.summary, value: JSON.stringify({ ...this.summary, owed: this.owed, recent }) }]),
       ...(hasNews && !recent ? [{ key: keys.history, value: JSON.stringify({ events: this.history }) }] : []),
     ];
+  }
+
+  /** A transaction that holds while the summary, the history and the `unchanged` keys are as the view has them. */
+  change(unchanged: readonly string[], writes: readonly KeyWrite[]): KeyChange {
+    const { keys, records } = this.view;
+    const revisions = [...unchanged, keys.summary, keys.history].map((key) => [
+      key,
+      records.get(key)?.modRevision ?? 0,
+    ]);
+    return { ifRevisions: Object.fromEntries(revisions), writes };
   }
 
   /** The last fire time that has a run or an entry. */
@@ -135,9 +151,9 @@ export class Ledger {
     // What is owed outlasts the option, so that a rollback hides nothing.
     if (run.runsAll) this.beginOwing();
     else if (owed && !runsAll(this.view)) this.#set({ owed: { ...owed, sinceMs: null } });
-    const overtaken = slot === 'run' && fireTimeMs > this.view.claimMs && awaitingRetry(this.view);
-    if (overtaken) this.#wentWrong(withoutLabels(overtaken));
     if (slot === 'run' && fireTimeMs > this.view.claimMs) {
+      const overtaken = awaitingRetry(this.view);
+      if (overtaken) this.#wentWrong(withoutLabels(overtaken));
       this.addUnstarted(fireTimeMs - 1, nowMs);
       this.#set({ throughMs: Math.max(fireTimeMs, latestPlausible([this.summary.throughMs], nowMs)) });
     }
@@ -151,7 +167,7 @@ export class Ledger {
     const run = withoutLabels(ended);
     const { entered, failureCount, refunds } = this.summary;
     const isEntered = slot === null || entered[slot] === run.fencingToken;
-    const earlier = isEntered ? this.#runs.find((each) => each.fencingToken === run.fencingToken) : undefined;
+    const earlier = isEntered ? this.runs.find((each) => each.fencingToken === run.fencingToken) : undefined;
     this.add({ kind: 'run', ...run });
     if (slot !== null) this.#set({ entered: { ...entered, [slot]: run.fencingToken } });
     this.#retract(({ fencingToken }) => fencingToken === run.fencingToken);
@@ -161,15 +177,16 @@ export class Ledger {
     );
     if (earlier?.outcome === 'crashed' && run.outcome === 'interrupted' && slot === null && isCharged)
       this.#set({ refunds: [...refunds, run.fireTimeMs].slice(-MAX_REFUNDS) });
-    if (earlier === undefined || !isMadeUpFor(run, this.#runs))
+    if (earlier === undefined || !isMadeUpFor(run, this.runs))
       this.#set({ failureCount: Math.max(0, failureCount + Number(isFailure(run)) - Number(isFailure(earlier))) });
     if (run.outcome === 'succeeded' && run.isOffSchedule) this.#succeededAlone(run);
     else if (run.outcome === 'succeeded') this.#succeeded(run, slot === 'run');
     else if (slot === 'run' && run.retry?.atMs !== undefined) return;
-    else if (!isEntered || this.#isOpen(run, this.#runs)) this.#wentWrong(run);
+    else if (!isEntered || this.#isOpen(run, this.runs)) this.#wentWrong(run);
   }
 
-  get #runs(): readonly JobRun[] {
+  /** The runs in the history, oldest first. */
+  get runs(): readonly JobRun[] {
     return this.history.filter((event) => event.kind === 'run').map(({ kind: _kind, ...run }) => run);
   }
 
@@ -186,7 +203,7 @@ export class Ledger {
   #retract(isOver: (run: JobRun) => boolean): void {
     const gone = this.summary.unresolved.find(isOver);
     if (gone === undefined) return;
-    const runs = this.#runs;
+    const runs = this.runs;
     this.#set({ unresolved: this.summary.unresolved.filter((each) => each !== gone) });
     for (const run of runs)
       if (run.outcome === gone.outcome && !isOver(run) && this.#isOpen(run, runs)) this.#wentWrong(run);
@@ -226,7 +243,7 @@ export class Ledger {
   #unrecorded(claimMs: number, untilMs: number): void {
     const { throughMs } = this.summary;
     if (throughMs !== null && claimMs <= throughMs) return;
-    const own = untilMs === claimMs ? { fireTimeMs: claimMs, lastFireTimeMs: claimMs } : null;
+    const own = untilMs === claimMs ? onlyAt(claimMs) : null;
     const times = (throughMs === null ? null : fireTimesIn(this.view, { afterMs: throughMs, untilMs })) ?? own;
     this.#set({ throughMs: claimMs });
     if (times === null) return;

@@ -2,7 +2,7 @@ import type { CronRequestRecord } from '@latchkey/contracts';
 import { codeOf, ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
 import { isFinished, nextAttempt, whyGivenUp } from './outcomes.js';
 import { latestFireMs, latestPlausible } from './fire-times.js';
-import { changeJob, readFireTime, readJob, type JobReading } from './job-controls.js';
+import { changeJob, readFireTime, readJob } from './job-controls.js';
 import type { JobRun } from './job-events.js';
 import { factsOf, openOf } from './job-facts.js';
 import { whoIgnoresControls } from './job-problems.js';
@@ -34,8 +34,8 @@ export type RunJobOptions = ControlOptions & {
 export function defaultFireMs(view: JobView, nowMs: number): number | null {
   const ledger = new Ledger(view, () => false);
   ledger.addUnstarted(nowMs);
-  const job = factsOf(view, ledger, { nowMs, isAlive: () => false, stalledSinceMs: null });
-  const { unresolved, missed } = openOf(job, view, ledger.summary);
+  const job = factsOf(ledger, nowMs);
+  const { unresolved, missed } = openOf(job, ledger);
   // The summary has one run for each outcome, which can hide that of the claim.
   const claimed = view.run?.fireTimeMs === view.claimMs && view.run.outcome !== 'succeeded' ? [view.run] : [];
   const open = unresolved.some(({ fireTimeMs }) => fireTimeMs > view.claimMs)
@@ -61,10 +61,10 @@ export async function runJob(store: ControlStore, name: string, options: RunJobO
   const by = requesterOf(store, options);
   const request: CronRequestRecord = { ...by, fireTimeMs: readFireTime(options.fireTime, by.atMs) };
   options.signal?.throwIfAborted();
-  const { view, revision: id } = await changeJob(store, name, (reading) => {
-    const refusal = whyRefused(reading, by.atMs) ?? whyNeedless(reading, request);
+  const { view, revision: id } = await changeJob(store, name, (ledger) => {
+    const refusal = whyRefused(ledger, by.atMs) ?? whyNeedless(ledger, request);
     if (refusal !== null) throw new ControlError('CONFLICT', `${name} was not run: ${refusal}`);
-    return [{ key: reading.view.keys.request, value: JSON.stringify(request), isLeased: true }];
+    return [{ key: ledger.view.keys.request, value: JSON.stringify(request), isLeased: true }];
   });
   const key = view.keys.request;
   const withdraw = async (): Promise<boolean> =>
@@ -78,30 +78,28 @@ export async function runJob(store: ControlStore, name: string, options: RunJobO
   }
 }
 
-const isStuck = ({ view, ledger, isAlive }: JobReading, nowMs: number): boolean =>
-  factsOf(view, ledger, { nowMs, isAlive, stalledSinceMs: null }).stuckSinceMs !== null;
+const isStuck = (ledger: Ledger, nowMs: number): boolean => factsOf(ledger, nowMs).stuckSinceMs !== null;
 
-function whyRefused(reading: JobReading, nowMs: number): string | null {
-  const earlier = reading.view.request ?? reading.running.find(({ request }) => request)?.request;
+function whyRefused(ledger: Ledger, nowMs: number): string | null {
+  const earlier = ledger.view.request ?? ledger.running.find(({ request }) => request)?.request;
   const busy = earlier && `${earlier.author} asked for a run at ${timeText(earlier.atMs)}, which has not ended`;
-  return whyNoReplicaCan(reading, nowMs) ?? busy ?? null;
+  return whyNoReplicaCan(ledger, nowMs) ?? busy ?? null;
 }
 
 /** The caller has probably seen the interruption, and would repeat the fire time just after it has succeeded. */
-function whyNeedless({ view, ledger, running }: JobReading, { fireTimeMs, atMs }: CronRequestRecord): string | null {
+function whyNeedless({ view, runs, running }: Ledger, { fireTimeMs, atMs }: CronRequestRecord): string | null {
   const wantedMs = fireTimeMs ?? defaultFireMs(view, atMs);
   const [oldestMs = 0, ...later] = runsAll(view) ? backlogOf(view, atMs) : [];
   if (wantedMs !== null && later.includes(wantedMs))
     return `${timeText(wantedMs)} waits for its turn, and would run twice; the oldest that waits is ${timeText(oldestMs)}`;
   const run = running.find((each) => each.fireTimeMs === wantedMs);
-  if (run === undefined || !ledger.history.some((each) => each.kind === 'run' && each.fireTimeMs === wantedMs))
-    return null;
+  if (run === undefined || !runs.some((each) => each.fireTimeMs === wantedMs)) return null;
   return `a replica is resuming ${timeText(run.fireTimeMs)} already; wait for its outcome`;
 }
 
-function whyNoReplicaCan(reading: JobReading, nowMs: number): string | null {
-  const { view } = reading;
-  if (isStuck(reading, nowMs)) return `a stuck run holds its lock; restart that instance, or unlock ${view.keys.claim}`;
+function whyNoReplicaCan(ledger: Ledger, nowMs: number): string | null {
+  const { view } = ledger;
+  if (isStuck(ledger, nowMs)) return `a stuck run holds its lock; restart that instance, or unlock ${view.keys.claim}`;
   if (view.replicas.some(({ obeysControls }) => obeysControls)) return null;
   const ignoring = whoIgnoresControls(view);
   return ignoring === null
@@ -118,36 +116,32 @@ async function follow(store: ControlStore, pending: Pending, { signal, onProgres
   let idleMs = 0;
   for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(2 * pollMs, MAX_POLL_MS)) {
     await store.sleep(pollMs);
-    const reading = await readThroughOutage(store, name, signal);
-    const { view, ledger, running } = reading;
+    const ledger = await readThroughOutage(store, name, signal);
+    const { view, running } = ledger;
     const own = running.find(({ request }) => request?.id === id);
     const isWaiting = view.request?.id === id;
     const run = own ?? (isWaiting ? running[0] : undefined);
     if (run !== undefined && run.fencingToken !== reportedToken)
       onProgress?.({ stage: run === own ? 'running' : 'waiting', run });
     reportedToken = run?.fencingToken ?? reportedToken;
-    const isBlocked = isStuck(reading, store.nowMs());
+    const isBlocked = isStuck(ledger, store.nowMs());
     idleMs = running.length > 0 ? 0 : idleMs + pollMs;
     const isHopeless = isBlocked || idleMs > PICK_UP_MS;
     if (own !== undefined && isBlocked) return { ...own, outcome: 'timedOut' };
     if (isWaiting && isHopeless && (await withdraw())) {
       const timeout = `no replica started it within ${PICK_UP_MS / 1_000} s; see their logs and the lock ${view.keys.claim}`;
-      throw new ControlError('CONFLICT', `${name} was not run: ${whyNoReplicaCan(reading, store.nowMs()) ?? timeout}`);
+      throw new ControlError('CONFLICT', `${name} was not run: ${whyNoReplicaCan(ledger, store.nowMs()) ?? timeout}`);
     }
     if (own !== undefined || isWaiting) continue;
-    const event = ledger.history.findLast((each) => each.kind === 'run' && each.request?.id === id);
-    const isOlder =
-      view.run !== null &&
-      view.run.catchUp === undefined &&
-      view.run.fencingToken > (event?.kind === 'run' ? event.fencingToken : id);
-    if (isOlder && (event?.kind !== 'run' || event.fireTimeMs === view.run?.fireTimeMs))
+    const ended = ledger.runs.findLast(({ request }) => request?.id === id);
+    const older = view.run?.catchUp === undefined ? view.run : null;
+    if (older && older.fencingToken > (ended?.fencingToken ?? id) && (!ended || ended.fireTimeMs === older.fireTimeMs))
       throw new ControlError(
         'OUTCOME_UNKNOWN',
         `a replica whose SDK is older than 0.6 has taken over ${name}; check its state before you run it again`,
       );
-    if (event?.kind !== 'run')
+    if (ended === undefined)
       throw new ControlError('OUTCOME_UNKNOWN', `the request is gone, and the history of ${name} has no run for it`);
-    const { kind: _kind, ...ended } = event;
     if (isHopeless || !willResume(view, id)) return ended;
   }
 }
@@ -157,7 +151,7 @@ const willResume = (view: JobView, id: number): boolean =>
     (run) => run?.request?.id === id && run.catchUp && !isFinished(run) && whyGivenUp(nextAttempt(view, run)) === null,
   );
 
-async function readThroughOutage(store: ControlStore, name: string, signal?: AbortSignal): Promise<JobReading> {
+async function readThroughOutage(store: ControlStore, name: string, signal?: AbortSignal): Promise<Ledger> {
   for (const startMs = store.nowMs(); ; await store.sleep(MAX_POLL_MS)) {
     signal?.throwIfAborted();
     try {

@@ -2,6 +2,7 @@ import { createContext, Script } from 'node:vm';
 import { STALLED_LABEL } from '@latchkey/contracts';
 import {
   isJob,
+  Ledger,
   readGroup,
   readLiveness,
   statusOf,
@@ -63,7 +64,7 @@ async function prepare(subject: Observation, records: readonly KeyRecord[]): Pro
   );
   const stalled = instances.find(({ lease }) => isHeld && holder?.key.includes(`/${lease}`));
   const stalledSinceMs = Date.parse(stalled?.labels[STALLED_LABEL] ?? '') || null;
-  return () => summaryOf(subject, JOB_GAUGES, statusOf(view, { nowMs, isAlive, stalledSinceMs }));
+  return () => summaryOf(subject, JOB_GAUGES, statusOf(new Ledger(view, isAlive), nowMs, stalledSinceMs));
 }
 
 /** A time limit starts a thread, so the tasks share one. A task is given up only if it has had all of the time. */
