@@ -105,7 +105,7 @@ export const CRON_MUTANTS = [
     id: 'paused-job-takes-its-lock',
     breaks: 'a paused job writes at each fire time',
     file: 'apps/sdk/src/cron/cron-scheduler.ts',
-    find: 'this.#follower.isPaused &&',
+    find: 'this.#follower?.isPaused &&',
     replace: 'false &&',
     tests: CONTROLS,
   },

@@ -7,7 +7,13 @@ import { LayeredConfig } from './config/layers/layered-config.js';
 import type { TlsOptions } from './credentials/credentials.js';
 import { readTls, readToken } from './credentials/read-credentials.js';
 import type { CronFunction } from './cron/cron-definition.js';
-import { CronJobs, type CronCallOptions, type CronJob, type CronOptions } from './cron/cron-job.js';
+import {
+  cronStarter,
+  type CronCallOptions,
+  type CronJob,
+  type CronOptions,
+  type CronStarter,
+} from './cron/cron-job.js';
 import { JobHandle } from './cron/job-handle.js';
 import { ElectionHandle } from './elections/election-handle.js';
 import { KvClient } from './kv/kv-client.js';
@@ -58,12 +64,12 @@ export type ClientStatus = {
 export class Latchkey implements AsyncDisposable {
   /** Raw keys, transactions and watches. */
   readonly kv: KvClient;
-  private readonly cronJobs: CronJobs;
+  private readonly startCron: CronStarter;
   private readonly onceRunner: OnceRunner;
 
   constructor(private readonly core: ClientCore) {
     this.kv = new KvClient(core.requests, core.watches);
-    this.cronJobs = new CronJobs(this, core);
+    this.startCron = cronStarter(this, core);
     this.onceRunner = new OnceRunner(core, this.kv);
     CORES.set(this, core);
   }
@@ -170,7 +176,7 @@ export class Latchkey implements AsyncDisposable {
   // oxlint-disable-next-line typescript/unified-signatures -- programs derive types from the last signature
   cron(name: string, schedule: string, work: CronFunction, options?: CronOptions): Promise<CronJob>;
   cron(name: string, schedule: string, work: CronFunction, options: CronCallOptions = {}): Promise<CronJob> {
-    return this.cronJobs.start(name, schedule, work, options);
+    return this.startCron(name, schedule, work, options);
   }
 
   /** The state, history and controls of a cron job, whichever replicas run it. */

@@ -2,7 +2,7 @@ import { CronKeys, viewOf, type JobView } from '@latchkey/job-status';
 import { PermissionDeniedError } from '../errors/latchkey-error.js';
 import type { KvClient } from '../kv/kv-client.js';
 import type { Start } from './decision.js';
-import type { JobStorage, StoredRun } from './job-ports.js';
+import type { JobStorage, StoredRun } from './job-storage.js';
 import { timeOf } from './missed-runs.js';
 
 export const doNothing = (): Promise<void> => Promise.resolve();
@@ -11,7 +11,6 @@ export const doNothing = (): Promise<void> => Promise.resolve();
 export class ClaimStorage implements JobStorage {
   readonly keys: CronKeys;
   readonly checkAccess: JobStorage['checkAccess'] = doNothing;
-  readonly read: JobStorage['read'] = () => this.readClaim();
 
   constructor(
     private readonly name: string,
@@ -20,7 +19,7 @@ export class ClaimStorage implements JobStorage {
     this.keys = new CronKeys(name);
   }
 
-  async readClaim(): Promise<JobView> {
+  async read(): Promise<JobView> {
     const key = this.keys.claim;
     const entry = await this.client.kv.get(key);
     const records =

@@ -1,67 +1,71 @@
 // An application's tests may replace the client or its lock, or spy on its `kv`. Only this file allows for that.
+import type { JobView } from '@latchkey/job-status';
 import { CORES } from '../client-internals.js';
+import type { Mask } from '../jobs/error-text.js';
 import { maskOf } from '../jobs/failures.js';
 import { KvClient } from '../kv/kv-client.js';
 import { enclosingEntries, enclosingFrames } from '../locks/call-chain.js';
-import type { HeldEntry } from '../locks/held-entry.js';
 import type { LockContext } from '../locks/lock-handle.js';
 import { HELD_BY_JOBS } from '../locks/self-wait-warning.js';
 import { ClaimStorage, doNothing } from './claim-storage.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import { CronPresence } from './cron-presence.js';
-import { CronTurns } from './cron-turns.js';
+import type { Start } from './decision.js';
 import { FullStorage } from './full-storage.js';
-import type { Hold, JobStorage } from './job-ports.js';
-import { RecordFollower } from './record-follower.js';
+import type { JobStorage, StoredRun } from './job-storage.js';
 
-export type JobParts = { readonly turns: CronTurns; readonly follower: Pick<RecordFollower, 'isPaused' | 'follow'> };
+/** What scheduling and running need from a client. */
+export type JobScope = {
+  readonly host: CronHost;
+  readonly job: CronDefinition;
+  readonly claims: ClaimStorage;
+  readonly store: JobStorage;
+  /** Only a job with the full storage has one. */
+  readonly presence?: CronPresence;
+  readonly closing: AbortSignal;
+  readonly service?: string | undefined;
+  readonly mask?: Mask;
+  /** On the client's timers, because a test that steps through fake ones expects only its function's. False if cut short. */
+  readonly sleep: (ms: number, signal: AbortSignal) => Promise<boolean>;
+};
 
-export function partsOf(host: CronHost, job: CronDefinition): JobParts {
+export function scopeOf(host: CronHost, job: CronDefinition): JobScope {
   const core = CORES.get(host.client);
-  if (core === undefined) return partsOfDouble(host, job);
   // A spy on `client.kv` expects only the application's own calls.
-  const claims = new ClaimStorage(job.name, { kv: new KvClient(core.requests, core.watches) });
+  const claims = new ClaimStorage(job.name, core ? { kv: new KvClient(core.requests, core.watches) } : host.client);
+  if (core === undefined)
+    return { host, job, claims, store: claims, closing: new AbortController().signal, sleep: async () => false };
   const store = new FullStorage(host, job, core, claims);
-  const presence = new CronPresence(store);
-  const holdOf = (context: LockContext): Hold => {
-    const entry = enclosingEntries(core.queues).at(-1);
-    return entry === undefined ? holdOfDouble(context, claims) : realHold(context, store, entry);
-  };
-  const sleep = (ms: number, signal: AbortSignal): Promise<boolean> => core.config.sleeps.sleep(ms, signal);
-  const client = { closing: core.closing, service: core.instance?.name, mask: maskOf(core), sleep, holdOf };
-  const turns = new CronTurns({ host, job, store, presence, ...client });
-  return { turns, follower: new RecordFollower(store, presence, turns) };
+  const sleep: JobScope['sleep'] = (ms, signal) => core.config.sleeps.sleep(ms, signal);
+  const client = { closing: core.closing, service: core.instance?.name, mask: maskOf(core), sleep };
+  return { host, job, claims, store, presence: new CronPresence(store), ...client };
 }
 
-function partsOfDouble(host: CronHost, job: CronDefinition): JobParts {
-  const store = new ClaimStorage(job.name, host.client);
-  const presence = { showStuck: () => undefined, withdraw: doNothing };
-  const client = { closing: new AbortController().signal, sleep: () => Promise.resolve(false) };
-  const turns = new CronTurns({ host, job, store, presence, ...client, holdOf: (held) => holdOfDouble(held, store) });
-  return { turns, follower: { isPaused: false, follow: (announced) => Promise.resolve(announced()) } };
-}
+/** The job's lock, during one turn. */
+export type Hold = {
+  readonly context: LockContext;
+  readonly signal: AbortSignal;
+  state(): 'held' | 'released' | 'lost';
+  /** Asking ends a session whose time has run out, as after a frozen process, and so aborts the signal. */
+  checkSession(): boolean;
+  /** Whether the calling code runs under this hold. */
+  isCaller(): boolean;
+  begin(view: JobView, start: Start): Promise<StoredRun | null>;
+};
 
-const signalOf = (context: LockContext): AbortSignal => context.signal ?? new AbortController().signal;
-
-function realHold(context: LockContext, store: JobStorage, entry: HeldEntry): Hold {
-  const signal = signalOf(context);
-  HELD_BY_JOBS.add(entry);
+export function holdOf({ host, store, claims }: JobScope, context: LockContext): Hold {
+  const core = CORES.get(host.client);
+  const entry = core && enclosingEntries(core.queues).at(-1);
+  const signal = context.signal ?? new AbortController().signal;
+  if (entry) HELD_BY_JOBS.add(entry);
   return {
     context,
     signal,
-    state: () => (entry.isReleased ? 'released' : signal.aborted ? 'lost' : 'held'),
-    checkSession: () => entry.parts.lease.isLive,
-    isCaller: () => enclosingFrames().some((frame) => frame.entry === entry),
-    begin: (view, start) => store.begin(view, start, entry),
+    state: () => (entry?.isReleased ? 'released' : signal.aborted ? 'lost' : 'held'),
+    checkSession: () => entry?.parts.lease.isLive === true,
+    isCaller: () => entry !== undefined && enclosingFrames().some((frame) => frame.entry === entry),
+    // Under a double of the lock, no later run could read a checkpoint.
+    begin: (view, start) =>
+      entry ? store.begin(view, start, entry) : claims.begin(view, start).then((run) => ({ ...run, save: doNothing })),
   };
 }
-
-const holdOfDouble = (context: LockContext, claims: ClaimStorage): Hold => ({
-  context,
-  signal: signalOf(context),
-  state: () => (signalOf(context).aborted ? 'lost' : 'held'),
-  checkSession: () => false,
-  isCaller: () => false,
-  // No later run could read a checkpoint.
-  begin: async (view, start) => ({ ...(await claims.begin(view, start)), save: doNothing }),
-});

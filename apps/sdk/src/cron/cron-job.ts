@@ -1,6 +1,5 @@
 import { inBackground } from '../background.js';
 import type { ClientCore } from '../client-core.js';
-import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { callJob } from '../jobs/call-job.js';
 import { logError } from '../jobs/failures.js';
 import { GLOBAL_CLOCK } from '../jobs/job-clock.js';
@@ -11,8 +10,8 @@ import { childController } from '../jobs/waiting.js';
 import { enclosingFrames } from '../locks/call-chain.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../option-checks.js';
 import { doNothing } from './claim-storage.js';
-import type { CronContext, CronHost, CronRetry } from './cron-definition.js';
-import { readDisabled, readPolicy, withNamedZone } from './cron-options.js';
+import type { CronContext, CronFunction, CronHost, CronRetry } from './cron-definition.js';
+import { invalid, readDisabled, readPolicy, withNamedZone } from './cron-options.js';
 import { CronScheduler } from './cron-scheduler.js';
 import { parseSchedule } from './schedule.js';
 
@@ -60,31 +59,22 @@ const checkOptions = optionCheck<CronCallOptions>('cron', {
   logger: CHECKED_LATER,
 });
 
-/** The jobs of `latchkey.cron`. */
-export class CronJobs {
-  readonly #names = new Set<string>();
-  /**
-   * The client. The field is not enumerable, because the cycle would make `JSON.stringify` throw for any object that
-   * holds the client.
-   */
-  readonly #client: CronHost['client'];
+export type CronStarter = (
+  name: string,
+  expression: string,
+  work: CronFunction,
+  options: CronCallOptions,
+) => Promise<CronJob>;
 
-  constructor(
-    client: CronHost['client'],
-    private readonly core: ClientCore,
-  ) {
-    this.#client = client;
-  }
-
-  async start(
-    name: string,
-    expression: string,
-    work: (context: CronContext) => unknown,
-    options: CronCallOptions,
-  ): Promise<CronJob> {
-    const { core } = this;
+/** Makes `latchkey.cron`. A field with the client would be a cycle, for which `JSON.stringify` throws. */
+export function cronStarter(client: CronHost['client'], core: ClientCore): CronStarter {
+  const names = new Set<string>();
+  return async (name, expression, work, options) => {
     checkOptions(options);
-    this.#check(name, work);
+    if (typeof name !== 'string' || name === '') throw invalid('name', 'cron() needs a name');
+    // Two jobs with one name would take each other's fire times.
+    if (names.has(name)) throw invalid('name', `this client has a job named ${name} already; await its stop() first`);
+    if (typeof work !== 'function') throw invalid('work', 'cron() takes a name, a schedule and a function');
     const { timeZone = 'UTC' } = options;
     const log = logTo(options.logger);
     const disabled = typeof options.disabled === 'function' ? options.disabled() : options.disabled;
@@ -101,21 +91,22 @@ export class CronJobs {
     const stopping = life.signal;
     const clock = core.platform.jobClock ?? GLOBAL_CLOCK;
     const problems = new Problems(stopping, log, clock);
-    const host = { client: this.#client, clock, log, stopping, problems, areProvidersUp: true };
+    const host = { client, clock, log, stopping, problems, areProvidersUp: true };
     const draining = new AbortController();
     const started = StartedWork.of(core);
     const isAwaited = (): boolean => started.requests.labels.includes(name);
     const shutdown = { began: started.shutdown.signal, draining: draining.signal, isAwaited };
     const scheduler = new CronScheduler({ ...host, shutdown }, job);
+    const { turns } = scheduler;
     let running = Promise.resolve();
     let withdrawn: Promise<unknown> | undefined;
     const stop = async (): Promise<void> => {
       life.abort();
-      await (withdrawn ??= scheduler.scope.presence.withdraw().then(() => this.#names.delete(name)));
+      await (withdrawn ??= turns.scope.presence?.withdraw().then(() => names.delete(name)));
       // A run that stops its own job would wait for itself.
-      if (!enclosingFrames().some(({ entry }) => entry?.parts.name === scheduler.scope.store.keys.claim)) await running;
+      if (!enclosingFrames().some(({ entry }) => entry?.parts.name === turns.scope.store.keys.claim)) await running;
     };
-    this.#names.add(name);
+    names.add(name);
     await scheduler.prepare().catch(async (error: unknown) => {
       await stop();
       throw error;
@@ -130,21 +121,9 @@ export class CronJobs {
       if (job.catchUp || mode === 'wait') draining.abort();
       if (mode === 'last') life.abort();
       // After the last hook, only a run that has been told to return is worth a wait.
-      if (mode !== 'last' || scheduler.current?.run.isHandedOver) await scheduler.current?.over;
+      if (mode !== 'last' || turns.current?.run.isHandedOver) await turns.current?.over;
     };
     void running.then(started.add({ label: name, stop: drain }));
     return { name, stop, [Symbol.asyncDispose]: stop };
-  }
-
-  #check(name: string, work: unknown): void {
-    const details = { field: 'name' };
-    if (typeof name !== 'string' || name === '') throw new InvalidArgumentError('cron() needs a name', { details });
-    // Two jobs with one name would take each other's fire times.
-    if (this.#names.has(name))
-      throw new InvalidArgumentError(`this client has a job named ${name} already; await its stop() first`, {
-        details,
-      });
-    if (typeof work !== 'function')
-      throw new InvalidArgumentError('cron() takes a name, a schedule and a function', { details: { field: 'work' } });
-  }
+  };
 }

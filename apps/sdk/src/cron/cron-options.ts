@@ -9,13 +9,16 @@ export const MAX_TIMEOUT_MS: number = 24 * 24 * 60 * 60_000;
 const MAX_RETRY_ATTEMPTS = 1_000;
 const MAX_BACKOFF_MS = 24 * 60 * 60_000;
 
+export const invalid = (field: string, message: string): Error =>
+  new InvalidArgumentError(message, { details: { field } });
+
 export function readPolicy(
   call: string,
   options: Partial<Record<'catchUp' | 'timeoutMs' | 'retry' | 'compactHistory', unknown>>,
 ): RunPolicy {
   const { catchUp = false, timeoutMs, retry } = options;
   if (typeof catchUp !== 'boolean' && catchUp !== 'all')
-    throw new InvalidArgumentError("catchUp must be true or false, or 'all'", { details: { field: 'catchUp' } });
+    throw invalid('catchUp', "catchUp must be true or false, or 'all'");
   return {
     catchUp: catchUp !== false,
     runsAll: catchUp === 'all',

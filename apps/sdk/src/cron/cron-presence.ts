@@ -25,7 +25,7 @@ export class CronPresence {
   #shown = new AbortController();
 
   /** @throws InvalidArgumentError if no cluster could store the schedule, from which a backlog is counted. Other jobs fire without it */
-  constructor(private readonly store: FullStorage) {
+  constructor(readonly store: FullStorage) {
     if (store.job.runsAll && Buffer.byteLength(JSON.stringify(this.#record)) > MAX_VALUE_BYTES)
       throw new InvalidArgumentError(
         `the schedule of the job ${store.job.name} is too long for catchUp 'all': its record exceeds ${MAX_VALUE_BYTES / 1_024} KiB`,

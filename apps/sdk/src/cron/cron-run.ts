@@ -6,8 +6,9 @@ import { isCausedBy, logError } from '../jobs/failures.js';
 import { sleepUntil } from '../jobs/job-clock.js';
 import { childController, whenAborted } from '../jobs/waiting.js';
 import { watchUncaughtErrors } from '../partitions/uncaught-errors.js';
+import type { Hold, JobScope } from './client-adapter.js';
 import type { CronContext } from './cron-definition.js';
-import type { Hold, JobScope, StoredRun } from './job-ports.js';
+import type { StoredRun } from './job-storage.js';
 import { step, type RunEffect, type RunEvent, type RunState } from './run-machine.js';
 
 /** How long a run without its lock waits for its outcome to be stored, so that `close()` does not come first. */
@@ -96,7 +97,7 @@ export class CronRun {
       case 'note':
         return this.stored.note(effect.note);
       case 'showStuck':
-        return this.scope.presence.showStuck(effect.fireTimeMs);
+        return this.scope.presence?.showStuck(effect.fireTimeMs);
       case 'detach':
         return this.#watching.abort();
       case 'abandon':

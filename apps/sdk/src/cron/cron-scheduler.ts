@@ -1,11 +1,11 @@
 import { latestOrNext } from '@latchkey/job-status';
 import { hasCode } from '../errors/latchkey-error.js';
 import { MAX_SLEEP_MS } from '../jobs/job-clock.js';
-import { partsOf, type JobParts } from './client-adapter.js';
+import { scopeOf } from './client-adapter.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
-import type { CronTurns, Progress } from './cron-turns.js';
-import type { JobScope } from './job-ports.js';
+import { CronTurns, type Progress } from './cron-turns.js';
 import { timeOf } from './missed-runs.js';
+import { RecordFollower } from './record-follower.js';
 
 /** How long a fire time waits for the cluster or for the previous run. With `catchUp`, it waits until the next one. */
 export const MAX_DELAY_MS = 60_000;
@@ -14,9 +14,8 @@ const RETRY_DELAY_MS = 1_000;
 /** One schedule of a job on one replica. It takes a turn at each fire time, and its follower whenever the records ask for one. */
 export class CronScheduler {
   readonly label: string;
-  readonly scope: JobScope;
-  readonly #turns: CronTurns;
-  readonly #follower: JobParts['follower'];
+  readonly turns: CronTurns;
+  readonly #follower: RecordFollower | undefined;
   #lastReadMs = -Infinity;
   #isChecked = false;
   #isRecovering = false;
@@ -26,22 +25,19 @@ export class CronScheduler {
     private readonly job: CronDefinition,
   ) {
     this.label = job.name;
-    ({ turns: this.#turns, follower: this.#follower } = partsOf(host, job));
-    this.scope = this.#turns.scope;
-  }
-
-  get current(): CronTurns['current'] {
-    return this.#turns.current;
+    const scope = scopeOf(host, job);
+    this.turns = new CronTurns(scope);
+    this.#follower = scope.presence && new RecordFollower(scope.presence.store, scope.presence, this.turns);
   }
 
   async prepare(): Promise<void> {
-    await this.scope.store.checkAccess();
+    await this.turns.scope.store.checkAccess();
     this.#isChecked = true;
   }
 
   async run(announced: () => void = () => undefined): Promise<void> {
     if (!this.#isChecked) this.#recover(() => this.host.problems.untilPassing(this, () => this.prepare()));
-    const following = this.#follower.follow(announced, (error) => this.#failed(error));
+    const following = this.#follower?.follow(announced, (error) => this.#failed(error));
     await Promise.all([this.#followSchedule(), following]);
   }
 
@@ -51,11 +47,11 @@ export class CronScheduler {
     for (let fireMs = schedule(clock.nowMs()); fireMs !== Infinity; fireMs = this.#nextFireMs(fireMs)) {
       fireMs = await this.#sleepUntil(fireMs);
       // The process may have slept through several fire times, or spent them on a late run.
-      if (catchUp && this.#turns.current !== null) await this.#turns.current.over;
+      if (catchUp && this.turns.current !== null) await this.turns.current.over;
       if (catchUp && schedule(fireMs) <= clock.nowMs())
         fireMs = latestOrNext(schedule, { afterMs: fireMs, nowMs: clock.nowMs() });
       if (!stopping.aborted) await this.#fireWithRetries(fireMs);
-      if (stopping.aborted) return this.#turns.misses.flush();
+      if (stopping.aborted) return this.turns.misses.flush();
     }
     log.warn(`${name} has no further fire time`);
   }
@@ -78,7 +74,7 @@ export class CronScheduler {
    */
   #nextFireMs(previousMs: number): number {
     const { name, schedule, catchUp } = this.job;
-    const { lastRun } = this.#turns;
+    const { lastRun } = this.turns;
     const nowMs = this.host.clock.nowMs();
     const afterMs = catchUp ? previousMs : Math.max(previousMs, nowMs - MAX_DELAY_MS);
     let nextMs = latestOrNext(schedule, { afterMs, nowMs });
@@ -116,29 +112,29 @@ export class CronScheduler {
     while (!stopping.aborted) {
       try {
         const progress = await this.#fire(fireMs, Math.max(1, untilMs - clock.nowMs()));
-        const isRetried = progress === 'pending' && (catchUp || this.#turns.current !== null);
-        if (!isRetried || isLastTry()) return this.#turns.misses.flush();
+        const isRetried = progress === 'pending' && (catchUp || this.turns.current !== null);
+        if (!isRetried || isLastTry()) return this.turns.misses.flush();
       } catch (error) {
         if (stopping.aborted) return;
         if (hasCode(error, 'CLIENT_CLOSED')) throw error;
         this.#failed(error);
-        if (isLastTry()) return this.#turns.misses.report(fireMs, error);
+        if (isLastTry()) return this.turns.misses.report(fireMs, error);
       }
       await clock.sleep(RETRY_DELAY_MS, stopping);
-      if (catchUp && this.#turns.current !== null) await this.#turns.current.over;
+      if (catchUp && this.turns.current !== null) await this.turns.current.over;
     }
   }
 
   async #fire(fireMs: number, waitMs: number): Promise<Progress> {
-    const { store } = this.scope;
-    const turns = this.#turns;
+    const { turns } = this;
+    const { store, claims } = turns.scope;
     // A paused job takes no lock, and so writes nothing.
-    if (this.#follower.isPaused && (await turns.unlessStopping(store.read())).pause !== null) return 'idle';
+    if (this.#follower?.isPaused && (await turns.unlessStopping(store.read())).pause !== null) return 'idle';
     try {
       return await turns.take({ firedMs: fireMs, fireTimeMs: fireMs, waitMs });
     } catch (error) {
       if (!hasCode(error, 'LOCK_WAIT_TIMEOUT')) throw error;
-      if (!this.job.runsAll && (await turns.unlessStopping(store.readClaim())).claimMs < fireMs)
+      if (!this.job.runsAll && (await turns.unlessStopping(claims.read())).claimMs < fireMs)
         this.host.log.warn(`${this.job.name} skips ${timeOf(fireMs)}: an earlier run still holds its lock`);
       return 'idle';
     }

@@ -1,9 +1,10 @@
 import { firstFireTimeIn, MAX_AHEAD_MS, outcomeOf, type JobView } from '@latchkey/job-status';
 import { hasCode } from '../errors/latchkey-error.js';
 import { untilAborted } from '../jobs/waiting.js';
+import { holdOf, type Hold, type JobScope } from './client-adapter.js';
 import { CronRun } from './cron-run.js';
 import { decide, type Decision, type Start } from './decision.js';
-import type { Hold, JobScope, StoredRun } from './job-ports.js';
+import type { StoredRun } from './job-storage.js';
 import { MissedRuns, timeOf } from './missed-runs.js';
 
 const REST_MS = 1_000;
@@ -31,14 +32,14 @@ export class CronTurns {
   readonly #leftToOthers = new Set<number>();
 
   constructor(readonly scope: JobScope) {
-    this.misses = new MissedRuns(scope.job.name, scope.host.log, scope.host.clock);
+    this.misses = new MissedRuns(scope.job.name, scope.host);
   }
 
   /** Every replica queues, so that another one takes over if the first dies. */
   take({ firedMs, fireTimeMs, ...limit }: Turn): Promise<Progress> {
     const { host, store } = this.scope;
     const options = { ...limit, signal: host.stopping, owner: { fireTime: new Date(fireTimeMs) } };
-    return host.client.lock(store.keys.claim).run((held) => this.#act(this.scope.holdOf(held), firedMs), options);
+    return host.client.lock(store.keys.claim).run((held) => this.#act(holdOf(this.scope, held), firedMs), options);
   }
 
   /** A shutdown does not wait for a cluster that is out of reach. */

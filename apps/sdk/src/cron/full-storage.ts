@@ -12,7 +12,7 @@ import { withCheckedClaim, type ClaimStorage } from './claim-storage.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import type { Start } from './decision.js';
 import { HistoryRoom, shortened } from './history-room.js';
-import type { JobStorage, StoredRun } from './job-ports.js';
+import type { JobStorage, StoredRun } from './job-storage.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites } from './record-changes.js';
 import { RunRecord } from './run-record.js';
@@ -20,7 +20,6 @@ import { RunRecord } from './run-record.js';
 /** Reads and writes all keys of one job. Without a grant on its records or room for them, it falls back on the claim. */
 export class FullStorage implements JobStorage {
   readonly keys: CronKeys;
-  readonly readClaim: JobStorage['readClaim'] = () => this.claims.readClaim();
   mayRecord = true;
   readonly #warned = new Set<string>();
 
@@ -59,12 +58,12 @@ export class FullStorage implements JobStorage {
   }
 
   async read(unlessClaimedMs: number | null = null): Promise<JobView> {
-    if (!this.mayRecord) return this.readClaim();
+    if (!this.mayRecord) return this.claims.read();
     try {
       return await (unlessClaimedMs === null ? this.readRecords() : this.#readUnlessClaimed(unlessClaimedMs));
     } catch (error) {
       if (this.job.catchUp || !hasCode(error, 'PERMISSION_DENIED')) throw error;
-      const view = await this.readClaim();
+      const view = await this.claims.read();
       this.stopRecording(error);
       return view;
     }

@@ -3,11 +3,11 @@ import { dismissJob, removeJob, resumeJob, runJob } from '@latchkey/job-status';
 import type { ControlOptions, JobControlResult, JobEvent, JobRun, JobSource } from '@latchkey/job-status';
 import type { DismissOptions, JobStatus, RunJobOptions } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
-import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { withControlStore } from '../jobs/sdk-control-store.js';
 import { StartedWork } from '../jobs/started-work.js';
 import { kindOf } from '../kv/exact-json.js';
 import { CHECKED_LATER, FUNCTION, optionCheck, SIGNAL, warningOnly } from '../option-checks.js';
+import { invalid } from './cron-options.js';
 
 const WHO = { author: CHECKED_LATER, comment: CHECKED_LATER };
 const checkControl = optionCheck<ControlOptions>('job', WHO);
@@ -28,8 +28,7 @@ export class JobHandle {
     readonly name: string,
     private readonly core: ClientCore,
   ) {
-    if (typeof name !== 'string' || name === '')
-      throw new InvalidArgumentError('job() needs a name', { details: { field: 'name' } });
+    if (typeof name !== 'string' || name === '') throw invalid('name', 'job() needs a name');
   }
 
   /** What `latchkey jobs` shows. */
@@ -78,9 +77,7 @@ export class JobHandle {
     checkDismiss(options);
     // A Date in place of the options, or a misspelt one, must not dismiss every fire time.
     if (kindOf(options) !== 'Object' || Object.keys(options).some((key) => key !== 'fireTime' && !(key in WHO)))
-      throw new InvalidArgumentError('dismiss() takes an object { fireTime, author, comment }', {
-        details: { field: 'options' },
-      });
+      throw invalid('options', 'dismiss() takes an object { fireTime, author, comment }');
     return withControlStore(this.core, (store) => dismissJob(store, this.name, options));
   }
 

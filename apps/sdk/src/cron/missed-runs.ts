@@ -1,5 +1,4 @@
-import type { JobClock } from '../jobs/job-clock.js';
-import type { JobLog } from '../jobs/job-logger.js';
+import type { CronHost } from './cron-definition.js';
 
 const LOG_INTERVAL_MS = 60_000;
 
@@ -12,21 +11,20 @@ export class MissedRuns {
 
   constructor(
     private readonly name: string,
-    private readonly log: JobLog,
-    private readonly clock: JobClock,
+    private readonly host: CronHost,
   ) {}
 
   report(fireMs: number, error: unknown): void {
     this.#pending = { fromMs: this.#pending?.fromMs ?? fireMs, toMs: fireMs, error };
-    if (this.clock.nowMs() - this.#loggedAtMs >= LOG_INTERVAL_MS) this.flush();
+    if (this.host.clock.nowMs() - this.#loggedAtMs >= LOG_INTERVAL_MS) this.flush();
   }
 
   flush(): void {
     if (this.#pending === null) return;
     const { fromMs, toMs, error } = this.#pending;
     const times = fromMs === toMs ? timeOf(fromMs) : `the fire times from ${timeOf(fromMs)} to ${timeOf(toMs)}`;
-    this.log.error(`${this.name} was not started here for ${times}: ${String(error)}`);
+    this.host.log.error(`${this.name} was not started here for ${times}: ${String(error)}`);
     this.#pending = null;
-    this.#loggedAtMs = this.clock.nowMs();
+    this.#loggedAtMs = this.host.clock.nowMs();
   }
 }

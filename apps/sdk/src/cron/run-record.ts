@@ -13,7 +13,7 @@ import type { ClaimStorage } from './claim-storage.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import type { Start } from './decision.js';
 import { givenUp, MAX_INTERRUPTIONS, streakOf, TOO_MANY_INTERRUPTIONS } from './interruptions.js';
-import type { StoredRun } from './job-ports.js';
+import type { StoredRun } from './job-storage.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites, checkpointKey, endChange, resumesCheckpoint, startChange } from './record-changes.js';
 import { withRetry } from './retries.js';
