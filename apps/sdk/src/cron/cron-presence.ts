@@ -98,8 +98,8 @@ export class CronPresence {
       } catch (error) {
         if (hasCode(error, 'TOO_LARGE'))
           store.warnOnce(
-            'size',
             `the schedule of ${store.job.name} is too long to store, so "latchkey jobs" cannot show or run it: ${error.message}`,
+            'size',
           );
         // Any other refusal also stops the next fire time, which reports it.
         if (hasCode(error, 'PERMISSION_DENIED') && !store.job.catchUp) store.stopRecording(error);

@@ -134,16 +134,9 @@ function repeated(view: JobView, slot: RunSlot): Decision | null {
   if (run === null || isFinished(run)) return null;
   if (run.outcome === 'running' && run.fencingToken === view.releasedToken) return null;
   const { fireTimeMs, request } = run;
+  const failures = (run.retry?.attempt ?? 1) - 1;
   const attempt = nextAttempt(view, run);
   const why = whyGivenUp(attempt);
   if (why !== null) return { type: 'giveUp', fireTimeMs, why };
-  return {
-    type: 'start',
-    reason: 'unfinished',
-    fireTimeMs,
-    slot,
-    request,
-    ...attempt,
-    failures: (run.retry?.attempt ?? 1) - 1,
-  };
+  return { ...due(fireTimeMs), ...attempt, reason: 'unfinished', slot, request, failures };
 }

@@ -11,7 +11,7 @@ import type { HeldEntry } from '../locks/held-entry.js';
 import { withCheckedClaim, type ClaimStorage } from './claim-storage.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import type { Start } from './decision.js';
-import { HistoryRoom, shortened } from './history-room.js';
+import { maxHistoryBytes, shortened } from './history-room.js';
 import type { JobStorage, StoredRun } from './job-storage.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites } from './record-changes.js';
@@ -32,7 +32,7 @@ export class FullStorage implements JobStorage {
     this.keys = claims.keys;
   }
 
-  warnOnce(topic: string, message: string): void {
+  warnOnce(message: string, topic: string = message): void {
     if (!this.#warned.has(topic)) this.host.log.warn(message);
     this.#warned.add(topic);
   }
@@ -52,9 +52,8 @@ export class FullStorage implements JobStorage {
     const { name } = this.job;
     this.mayRecord = false;
     addGrantCommands(refusal, [{ kind: 'job', name }]);
-    this.warnOnce('grant', `"latchkey jobs" will show only the last fire time of ${name}: ${refusal.message}`);
-    if (this.job.retry)
-      this.warnOnce('retry', `${name} is not retried until its role has the keys ${this.keys.records}`);
+    this.warnOnce(`"latchkey jobs" will show only the last fire time of ${name}: ${refusal.message}`, 'grant');
+    if (this.job.retry) this.warnOnce(`${name} is not retried until its role has the keys ${this.keys.records}`);
   }
 
   async read(unlessClaimedMs: number | null = null): Promise<JobView> {
@@ -120,7 +119,7 @@ export class FullStorage implements JobStorage {
       if (present.length === 0 || !hasCode(error, 'QUOTA_EXCEEDED', 'TOO_LARGE')) throw error;
       // Such a start would overwrite the only record of a failure. Its fire time waits in the backlog instead.
       if (this.job.runsAll && conditions && error.code === 'QUOTA_EXCEEDED') throw error;
-      this.warnOnce(error.code, `the history of ${this.job.name} may lack entries: ${error.message}`);
+      this.warnOnce(`the history of ${this.job.name} may lack entries: ${error.message}`, error.code);
       // At the quota both wait, so that a later writer enters the run in both.
       const dropped = error.code === 'TOO_LARGE' ? present.slice(0, 1) : present;
       const writes = change.writes.filter(({ key }) => !dropped.includes(key));
@@ -129,16 +128,12 @@ export class FullStorage implements JobStorage {
   }
 
   #fitted(writes: KeyChange['writes']): KeyChange['writes'] {
-    const room = HistoryRoom.of(this.core);
-    room.refresh();
+    const maxBytes = maxHistoryBytes(this.core);
     return writes.map((write) => {
       if (write.key !== this.keys.history || write.value === null) return write;
-      const value = shortened(write.value, room.maxBytes);
+      const value = shortened(write.value, maxBytes);
       if (value !== write.value)
-        this.warnOnce(
-          'room',
-          `${this.job.name} keeps a shorter history, because little of the cluster's quota is free`,
-        );
+        this.warnOnce(`${this.job.name} keeps a shorter history, because little of the cluster's quota is free`);
       return { ...write, value };
     });
   }

@@ -1,37 +1,26 @@
 import type { JobEvent } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
+import { perClient } from '../jobs/per-client.js';
 
 /** What one job's history may take of the free quota. As that shrinks, so do all histories, which thus cannot fill it. */
 const SHARE_OF_FREE_QUOTA = 1 / 1_000;
 const MAX_AGE_MS = 60_000;
 
-const BY_CLIENT = new WeakMap<ClientCore, HistoryRoom>();
+const roomOf = perClient(() => ({ maxBytes: Infinity, askedAtMs: -Infinity }));
 
-/** How large the histories of a client's jobs may be. The application's own data comes first. */
-export class HistoryRoom {
-  maxBytes: number = Infinity;
-  #askedAtMs = -Infinity;
-
-  private constructor(private readonly core: ClientCore) {}
-
-  static of(core: ClientCore): HistoryRoom {
-    const room = BY_CLIENT.get(core) ?? new HistoryRoom(core);
-    BY_CLIENT.set(core, room);
-    return room;
-  }
-
-  /** Asks in the background, so that no run waits for it. */
-  refresh(): void {
-    const nowMs = this.core.platform.clock.nowMs();
-    if (nowMs - this.#askedAtMs < MAX_AGE_MS) return;
-    this.#askedAtMs = nowMs;
-    this.core.requests.call({ op: 'status' }).then(
-      ({ quota }) =>
-        (this.maxBytes = quota?.quotaBytes ? (quota.quotaBytes - quota.dataBytes) * SHARE_OF_FREE_QUOTA : Infinity),
-      // The job's own write reports an outage, and the next one asks again.
-      () => (this.#askedAtMs = -Infinity),
-    );
-  }
+/** How large a history may be, because the application's own data comes first. It asks in the background, so that no run waits. */
+export function maxHistoryBytes(core: ClientCore): number {
+  const room = roomOf(core);
+  const nowMs = core.platform.clock.nowMs();
+  if (nowMs - room.askedAtMs < MAX_AGE_MS) return room.maxBytes;
+  room.askedAtMs = nowMs;
+  core.requests.call({ op: 'status' }).then(
+    ({ quota }) =>
+      (room.maxBytes = quota?.quotaBytes ? (quota.quotaBytes - quota.dataBytes) * SHARE_OF_FREE_QUOTA : Infinity),
+    // The job's own write reports an outage, and the next one asks again.
+    () => (room.askedAtMs = -Infinity),
+  );
+  return room.maxBytes;
 }
 
 /** Drops the oldest entries that do not fit. The newest stays, and so does the last requested run, whose caller waits for it. */

@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto';
 import type { CronRunRecord } from '@latchkey/contracts';
 
 export const MAX_INTERRUPTIONS = 20;
-export const TOO_MANY_INTERRUPTIONS: string = `its run was interrupted ${MAX_INTERRUPTIONS} times in a row without a new checkpoint`;
 const HASH_LENGTH = 12;
 
 type Streak = Pick<CronRunRecord, 'interruptions' | 'checkpointHash'>;
@@ -20,10 +19,4 @@ export function streakOf(unfinished: Streak | null, checkpoint: string | undefin
     ...(isStuck && { interruptions: (unfinished.interruptions ?? 0) + 1 }),
     ...(hash !== undefined && { checkpointHash: hash }),
   };
-}
-
-/** The last run, as `failed`. The replicas and the tools of every release show that outcome, and do not repeat it. */
-export function givenUp({ interruptedBy: _cause, ...run }: CronRunRecord, nowMs: number): CronRunRecord {
-  const error = `given up: ${TOO_MANY_INTERRUPTIONS}`;
-  return { ...run, outcome: 'failed', endedAtMs: run.endedAtMs ?? nowMs, error };
 }

@@ -26,10 +26,6 @@ export class RecordFollower {
     private readonly turns: CronTurns,
   ) {}
 
-  wake(): void {
-    this.#woken.abort();
-  }
-
   /** Resolves when the job has stopped, and its run has ended. @param failed reports a refusal by the cluster */
   async follow(announced: () => void, failed: (error: unknown) => void): Promise<void> {
     const { host, core } = this.store;
@@ -38,7 +34,7 @@ export class RecordFollower {
     void whenAborted(closing.signal).then(() => life.abort());
     this.#woken = childController(life.signal);
     void this.presence.announce(() => {
-      this.wake();
+      this.#woken.abort();
       announced();
     });
     for (;;) {
@@ -53,7 +49,7 @@ export class RecordFollower {
       });
       this.#isInStep = false;
       if (progress === 'pending') await host.clock.sleep(RETRY_DELAY_MS, life.signal);
-      if (progress !== 'idle') this.wake();
+      if (progress !== 'idle') this.#woken.abort();
     }
   }
 
@@ -66,25 +62,20 @@ export class RecordFollower {
       void RecordWatches.of(core).follow(job.name, followsRuns(job), this.#changed, this.#watch.signal);
   }
 
-  readonly #changed: RecordListener = (change) => {
-    if (change === null) return this.wake();
+  readonly #changed: RecordListener = (key, isDeleted) => {
+    if (key === null) return this.#woken.abort();
     const { job, pause, request, run, replicas } = this.store.keys;
-    const { key, isDeleted } = change;
     if (key === request && !isDeleted) this.turns.current?.run.send('wanted');
     if (key === job) this.#isMixed = true;
     const hasLeft = this.#isMixed && isDeleted && key.startsWith(replicas);
-    if (hasLeft && this.#isInStep) void this.#repairMeanwhile();
-    if (hasLeft || key === request || key === pause || key === job) this.wake();
-    if (key === run && followsRuns(this.store.job)) this.wake();
+    // A step can last as long as a run, and the service may die before the next one, which would report a refusal.
+    if (hasLeft && this.#isInStep) this.#repairMeanwhile().catch(() => undefined);
+    if (hasLeft || key === request || key === pause || key === job) this.#woken.abort();
+    if (key === run && followsRuns(this.store.job)) this.#woken.abort();
   };
 
-  /** A step can last as long as a run, and the service may die before the next one. */
   async #repairMeanwhile(): Promise<void> {
-    try {
-      if (!this.store.host.stopping.aborted) await this.presence.repair(await this.store.readRecords());
-    } catch {
-      // The next step tries again, and reports a refusal.
-    }
+    if (!this.store.host.stopping.aborted) await this.presence.repair(await this.store.readRecords());
   }
 
   async #step(): Promise<Progress> {

@@ -2,6 +2,7 @@ import { CRON_RECORDS, CronKeys, type WireRange } from '@latchkey/contracts';
 import { jobOf } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
 import { hasCode } from '../errors/latchkey-error.js';
+import { perClient } from '../jobs/per-client.js';
 import { childController, whenAborted } from '../jobs/waiting.js';
 
 /** Further jobs of a client share a watch, because the application needs its watches for other things. */
@@ -9,26 +10,19 @@ export const MAX_OWN_WATCHES = 32;
 const RETRY_DELAY_MS = 2_000;
 
 /** Called with null if changes may have gone unnoticed. */
-export type RecordListener = (change: { readonly key: string; readonly isDeleted: boolean } | null) => void;
+export type RecordListener = (key: string | null, isDeleted?: boolean) => void;
 
 type Feed = { readonly listeners: Map<string, Set<RecordListener>>; readonly life: AbortController };
 
-const BY_CLIENT = new WeakMap<ClientCore, RecordWatches>();
-
 /** Tells a client's jobs when their schedules, replicas, pauses or requests change. */
 export class RecordWatches {
+  static readonly of: (core: ClientCore) => RecordWatches = perClient((core) => new RecordWatches(core));
   /** By the prefix that they share. */
   readonly #shared = new Map<string, Feed>();
   #ownCount = 0;
   #lastSearch: Promise<Feed | null> = Promise.resolve(null);
 
   private constructor(private readonly core: ClientCore) {}
-
-  static of(core: ClientCore): RecordWatches {
-    const watches = BY_CLIENT.get(core) ?? new RecordWatches(core);
-    BY_CLIENT.set(core, watches);
-    return watches;
-  }
 
   /** Calls the listener until the signal aborts. Never rejects. */
   async follow(name: string, withRuns: boolean, listener: RecordListener, signal: AbortSignal): Promise<void> {
@@ -95,11 +89,8 @@ export class RecordWatches {
         await subscription.opened().finally(tellAll);
         for (let events = await subscription.next(); events !== null; events = await subscription.next())
           for (const event of events) {
-            const change = {
-              key: event.type === 'put' ? event.record.key : event.key,
-              isDeleted: event.type !== 'put',
-            };
-            listeners.get(jobOf(change.key))?.forEach((listener) => listener(change));
+            const { key } = event.type === 'put' ? event.record : event;
+            listeners.get(jobOf(key))?.forEach((listener) => listener(key, event.type !== 'put'));
           }
       } catch {
         // The jobs report a refusal when they read their records.

@@ -12,7 +12,7 @@ import type { RequestPort } from '../requests/request-port.js';
 import type { ClaimStorage } from './claim-storage.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import type { Start } from './decision.js';
-import { givenUp, MAX_INTERRUPTIONS, streakOf, TOO_MANY_INTERRUPTIONS } from './interruptions.js';
+import { MAX_INTERRUPTIONS, streakOf } from './interruptions.js';
 import type { StoredRun } from './job-storage.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites, checkpointKey, endChange, resumesCheckpoint, startChange } from './record-changes.js';
@@ -24,19 +24,17 @@ type RunNote = Omit<RunEnd, 'outcome'>;
 type Records = Readonly<{ host: CronHost; job: CronDefinition; core: ClientCore; claims: ClaimStorage }> & {
   readRecords(): Promise<JobView>;
   commit(view: JobView, change: KeyChange, conditions?: readonly WireComparison[]): Promise<JobView | null>;
-  warnOnce(topic: string, message: string): void;
+  warnOnce(message: string): void;
 };
 
-const throughOutages = ({ requests, config }: ClientCore, signal: AbortSignal): RequestPort => ({
-  requestTimeoutMs: requests.requestTimeoutMs,
-  submit: (request, options) => requests.submit(request, options),
+const throughOutages = ({ requests, config }: ClientCore, signal: AbortSignal): Pick<RequestPort, 'call'> => ({
   call: async (request, options) => {
     // A try that has timed out may still be in flight, and must not overwrite a later checkpoint.
     for (let used = options; ; used = { ...options, afterAllEarlier: true }) {
       try {
         return await requests.call(request, used);
       } catch (error) {
-        if (!isOutage(error) || signal.aborted || !(await config.sleeps.sleep(RETRY_DELAY_MS, signal))) throw error;
+        if (!isOutage(error) || !(await config.sleeps.sleep(RETRY_DELAY_MS, signal))) throw error;
       }
     }
   },
@@ -105,12 +103,15 @@ export class RunRecord implements StoredRun {
     return this;
   }
 
-  async #giveUp(unfinished: CronRunRecord): Promise<null> {
+  /** Stores the last run as `failed`. The replicas and the tools of every release show that outcome, and do not repeat it. */
+  async #giveUp({ interruptedBy: _cause, ...unfinished }: CronRunRecord): Promise<null> {
     const { host, job } = this.store;
-    const change = endChange(this.view, this.start.slot, givenUp(unfinished, host.clock.nowMs()));
+    const why = `its run was interrupted ${MAX_INTERRUPTIONS} times in a row without a new checkpoint`;
+    const end = { endedAtMs: unfinished.endedAtMs ?? host.clock.nowMs(), error: `given up: ${why}` };
+    const change = endChange(this.view, this.start.slot, { ...unfinished, ...end, outcome: 'failed' });
     if (change !== null && (await this.store.commit(this.view, change, whileHeld(this.hold))) !== null)
       host.log.error(
-        `${job.name} gives up on ${timeOf(unfinished.fireTimeMs)}: ${TOO_MANY_INTERRUPTIONS}. Check whether the run makes its process restart, as by failing a liveness probe`,
+        `${job.name} gives up on ${timeOf(unfinished.fireTimeMs)}: ${why}. Check whether the run makes its process restart, as by failing a liveness probe`,
       );
     return null;
   }
@@ -119,7 +120,7 @@ export class RunRecord implements StoredRun {
   save(checkpoint: unknown, signal: AbortSignal): Promise<void> {
     const { job, core } = this.store;
     const warning = `${job.name} saves checkpoints, but without catchUp only "latchkey jobs --run" resumes a run`;
-    if (!job.catchUp && !job.retry) this.store.warnOnce('save', warning);
+    if (!job.catchUp && !job.retry) this.store.warnOnce(warning);
     this.#writer ??= new CheckpointWriter(throughOutages(core, signal));
     const saving = this.#writer.save(this.hold, checkpointKey(this.view, this.start.fireTimeMs), checkpoint);
     this.saves = Promise.allSettled([this.saves, saving]).then(() => undefined);
@@ -152,9 +153,7 @@ export class RunRecord implements StoredRun {
 
   end(end: RunEnd, error: unknown): Promise<void> {
     this.hold.signal.removeEventListener('abort', this.#noteRelease);
-    const { run, line } = withRetry(this.#ended(end, error), this.store.job);
-    if (line !== undefined) this.store.host.log.warn(line);
-    return this.#store(run, this.view);
+    return this.#store(withRetry(this.#ended(end, error), this.store.job, this.store.host.log), this.view);
   }
 
   #ended(end: RunEnd, error: unknown): CronRunRecord {

@@ -1,15 +1,15 @@
 import { setMaxListeners } from 'node:events';
 import type { ClientCore } from '../client-core.js';
+import { perClient } from './per-client.js';
 import { RunningWork } from './waiting.js';
 
 /** `stop` and `wait` come before the application's shutdown hooks, and `last` after them. */
 export type StopMode = 'stop' | 'wait' | 'last';
 type Work = { readonly label: string; stop(mode: StopMode): Promise<void> };
 
-const BY_CLIENT = new WeakMap<ClientCore, StartedWork>();
-
 /** Lets the Nest module reach the jobs and groups that providers have started through a client. */
 export class StartedWork {
+  static readonly of: (core: ClientCore) => StartedWork = perClient(() => new StartedWork());
   readonly all: Set<Work> = new Set();
   /** Aborts when the application's shutdown begins. */
   readonly shutdown: AbortController = new AbortController();
@@ -18,12 +18,6 @@ export class StartedWork {
 
   private constructor() {
     setMaxListeners(0, this.shutdown.signal);
-  }
-
-  static of(core: ClientCore): StartedWork {
-    const started = BY_CLIENT.get(core) ?? new StartedWork();
-    BY_CLIENT.set(core, started);
-    return started;
   }
 
   /** Call the result when the work has ended. */

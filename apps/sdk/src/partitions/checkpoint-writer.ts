@@ -30,7 +30,7 @@ export class CheckpointWriter {
    */
   #hasFailed = false;
 
-  constructor(private readonly requests: RequestPort) {}
+  constructor(private readonly requests: Pick<RequestPort, 'call'>) {}
 
   save(entry: HeldEntry, key: string, checkpoint: unknown): Promise<void> {
     return new Promise((resolve, reject) => {
