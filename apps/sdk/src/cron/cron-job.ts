@@ -11,7 +11,7 @@ import { enclosingFrames } from '../locks/call-chain.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../option-checks.js';
 import { doNothing } from './claim-storage.js';
 import type { CronContext, CronFunction, CronHost, CronRetry } from './cron-definition.js';
-import { invalid, readDisabled, readPolicy, withNamedZone } from './cron-options.js';
+import { invalid, readFlag, readPolicy, withNamedZone } from './cron-options.js';
 import { CronScheduler } from './cron-scheduler.js';
 import { parseSchedule } from './schedule.js';
 
@@ -78,7 +78,7 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
     const { timeZone = 'UTC' } = options;
     const log = logTo(options.logger);
     const disabled = typeof options.disabled === 'function' ? options.disabled() : options.disabled;
-    if (readDisabled('cron', disabled)) return { name, stop: doNothing, [Symbol.asyncDispose]: doNothing };
+    if (readFlag('cron', 'disabled', disabled)) return { name, stop: doNothing, [Symbol.asyncDispose]: doNothing };
     const job = {
       name,
       schedule: parseSchedule(expression, timeZone, `the schedule of the job ${name}`),
@@ -121,7 +121,7 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
       if (job.catchUp || mode === 'wait') draining.abort();
       if (mode === 'last') life.abort();
       // After the last hook, only a run that has been told to return is worth a wait.
-      if (mode !== 'last' || turns.current?.run.isHandedOver) await turns.current?.over;
+      if (mode !== 'last' || turns.current?.run.state.isHandedOver) await turns.current?.over;
     };
     void running.then(started.add({ label: name, stop: drain }));
     return { name, stop, [Symbol.asyncDispose]: stop };

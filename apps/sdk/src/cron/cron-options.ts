@@ -44,9 +44,7 @@ function warnOfValue(call: string, field: string, wanted: string): void {
   warnOnce('LATCHKEY_UNKNOWN_OPTION', `${call}() ignores "${field}", which must be ${wanted}`);
 }
 
-export const readDisabled = (call: string, value: unknown): boolean => readFlag(call, 'disabled', value);
-
-function readFlag(call: string, field: string, value: unknown = null): boolean {
+export function readFlag(call: string, field: string, value: unknown = null): boolean {
   if (value !== null && typeof value !== 'boolean') warnOfValue(call, field, 'true or false');
   return value === true;
 }

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { isFinished, outcomeOf, type RunEnd } from '@latchkey/job-status';
 import { observeCronRun } from '../diagnostics/channels.js';
-import { hasCode, LockNotHeldError, UnavailableError } from '../errors/latchkey-error.js';
+import { hasCode, LockNotHeldError } from '../errors/latchkey-error.js';
 import { isCausedBy, logError } from '../jobs/failures.js';
 import { sleepUntil } from '../jobs/job-clock.js';
 import { childController, whenAborted } from '../jobs/waiting.js';
@@ -19,7 +19,7 @@ const TICK_MS = 10_000;
 /** Drives `run-machine.ts`: turns signals, timers and the function's result into events, and carries out the effects. */
 export class CronRun {
   returnedAtMs: number | null = null;
-  #state: RunState;
+  state: RunState;
   /** The function's signal. */
   readonly #abort: AbortController;
   /** Ends the run's timers and listeners. */
@@ -36,12 +36,8 @@ export class CronRun {
     fireTimeMs: number,
   ) {
     const nextFireMs = scope.job.schedule(Math.max(fireTimeMs, scope.host.clock.nowMs()));
-    this.#state = { job: scope.job, fireTimeMs, nextFireMs, phase: 'running' };
+    this.state = { job: scope.job, fireTimeMs, nextFireMs };
     this.#abort = childController(hold.signal);
-  }
-
-  get isHandedOver(): boolean {
-    return this.#state.isHandedOver === true;
   }
 
   /** Resolves to whether the run came to an end that is not repeated. */
@@ -68,12 +64,12 @@ export class CronRun {
     const { host, closing } = this.scope;
     // After a frozen process, these can come before the timer that ends the session, and are its result.
     const isBadNews = type === 'timeout' || type === 'threw' || type === 'threwBeforeStop';
-    if (isBadNews && this.#state.timedOutAtMs === undefined) this.hold.checkSession();
+    if (isBadNews && this.state.timedOutAtMs === undefined) this.hold.checkSession();
     const lock = this.hold.state();
     const isUnlocked = (type === 'lockEnded' || type === 'releaseIsOld') && this.hold.checkSession();
     const canMove = this.stored.usesCheckpoints && !this.#abort.signal.aborted && !closing.aborted;
-    const [state, ...effects] = step(this.#state, { type, nowMs: host.clock.nowMs(), canMove, lock, isUnlocked });
-    this.#state = state;
+    const [state, ...effects] = step(this.state, { type, nowMs: host.clock.nowMs(), canMove, lock, isUnlocked });
+    this.state = state;
     for (const effect of effects) this.#carryOut(effect);
   }
 
@@ -86,14 +82,12 @@ export class CronRun {
       case 'tickLater':
         return this.scope.sleep(TICK_MS, signal).then((hasSlept) => hasSlept && this.send('tick'));
       case 'makeWayAtNextFireTime':
-        return sleepUntil(clock, this.#state.nextFireMs, signal).then(() => stopping.aborted || this.send('wanted'));
+        return sleepUntil(clock, this.state.nextFireMs, signal).then(() => stopping.aborted || this.send('wanted'));
       case 'warn':
       case 'error':
         return log[effect.type](effect.message);
-      case 'handOver':
-        return this.#abort.abort(new UnavailableError(effect.message));
-      case 'timeOut':
-        return this.#abort.abort(new DOMException(effect.message, 'TimeoutError'));
+      case 'abort':
+        return this.#abort.abort(effect.reason);
       case 'note':
         return this.stored.note(effect.note);
       case 'showStuck':
@@ -128,9 +122,9 @@ export class CronRun {
 
   async #callAndStore(): Promise<boolean> {
     const { host, job, mask } = this.scope;
-    const event = { name: job.name, fireTime: new Date(this.#state.fireTimeMs) };
+    const event = { name: job.name, fireTime: new Date(this.state.fireTimeMs) };
     // A subscriber of the channel may never call the function.
-    const end = (): RunEnd => this.#state.end ?? { outcome: 'failed' };
+    const end = (): RunEnd => this.state.end ?? { outcome: 'failed' };
     const call = (): Promise<void> => this.#call(event.fireTime);
     const failure = await failureOf(observeCronRun(event, () => !isFinished(end()), call));
     const isLogged = outcomeOf(end()) === 'timedOut' && failure?.error === this.#abort.signal.reason;
@@ -156,8 +150,8 @@ export class CronRun {
     this.returnedAtMs = host.clock.nowMs();
     this.send(thrown === null ? 'returned' : this.#hadThrown && (await this.#hadThrown) ? 'threwBeforeStop' : 'threw');
     const hasOwnError = thrown !== null && !isCausedBy(signal, thrown.error);
-    if (this.#state.timedOutAtMs !== undefined && !hasOwnError) throw signal.reason;
-    if (thrown !== null && (hasOwnError || !this.#state.isHandedOver)) throw thrown.error;
+    if (this.state.timedOutAtMs !== undefined && !hasOwnError) throw signal.reason;
+    if (thrown !== null && (hasOwnError || !this.state.isHandedOver)) throw thrown.error;
   }
 
   readonly #work = (context: CronContext): unknown => {
@@ -170,7 +164,7 @@ export class CronRun {
   };
 
   readonly #save = async (checkpoint: unknown): Promise<void> => {
-    const { end, job } = this.#state;
+    const { end, job } = this.state;
     if (end) throw new LockNotHeldError(`the checkpoint was not saved: the run of ${job.name} has ended`);
     const saving = this.stored.save(checkpoint, this.#abort.signal);
     this.send('saving');

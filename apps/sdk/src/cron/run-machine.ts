@@ -1,5 +1,6 @@
 // One call of a job's function, as a pure state machine. `cron-run.ts` feeds it events and carries out its effects.
 import type { RunEnd } from '@latchkey/job-status';
+import { UnavailableError } from '../errors/latchkey-error.js';
 import { timeOf } from './missed-runs.js';
 
 /** How long a function gets to return after an operator has taken its lock, and after any other loss. */
@@ -11,8 +12,8 @@ export type RunState = Readonly<{
   job: Readonly<{ name: string; timeoutMs: number | undefined }>;
   fireTimeMs: number;
   nextFireMs: number;
-  /** `stray`: it has outlasted its session and its grace. `detached`: the replica has stopped watching it. */
-  phase: 'running' | 'stray' | 'detached';
+  /** It has outlasted its session and its grace, and the replica still waits for it. */
+  isStray?: boolean;
   stop?: 'stop' | 'crash';
   /** The job itself has been stopped, and not only the application around it. */
   shouldMove?: true;
@@ -44,7 +45,8 @@ export type RunEvent = Readonly<{
 export type RunEffect = Readonly<
   | { type: 'timer'; event: Timer; ms: number }
   | { type: 'tickLater' | 'makeWayAtNextFireTime' | 'detach' | 'abandon' }
-  | { type: 'warn' | 'error' | 'handOver' | 'timeOut'; message: string }
+  | { type: 'warn' | 'error'; message: string }
+  | { type: 'abort'; reason: Error }
   | { type: 'note'; note: Omit<RunEnd, 'outcome'> }
   | { type: 'showStuck'; fireTimeMs: number | null }
 >;
@@ -78,9 +80,9 @@ export function step(run: RunState, event: RunEvent): Step {
     case 'unlocked':
       return abandon(run);
     case 'sessionLost':
-      return run.isInTheWay ? abandon(run) : stray(run);
+      return run.isInTheWay ? abandon(run) : stray({ ...run, isStray: true });
     case 'wanted':
-      return run.phase === 'stray' ? abandon(run) : [{ ...run, isInTheWay: true }];
+      return run.isStray ? abandon(run) : [{ ...run, isInTheWay: true }];
     case 'closing':
       return detach(run);
     case 'returned':
@@ -122,7 +124,7 @@ function stopBegan(run: RunState, event: RunEvent): Step {
 function handOver(run: RunState, { canMove }: RunEvent, ...first: RunEffect[]): Step {
   if (!run.shouldMove || !canMove) return [run, ...first];
   const message = `this replica is stopping, and another will resume ${run.job.name}`;
-  return [{ ...run, isHandedOver: true }, ...first, { type: 'handOver', message }];
+  return [{ ...run, isHandedOver: true }, ...first, { type: 'abort', reason: new UnavailableError(message) }];
 }
 
 function timeOut(run: RunState, { nowMs }: RunEvent): Step {
@@ -133,20 +135,16 @@ function timeOut(run: RunState, { nowMs }: RunEvent): Step {
     { ...run, ...note },
     { type: 'error', message: line },
     { type: 'note', note },
-    { type: 'timeOut', message },
+    { type: 'abort', reason: new DOMException(message, 'TimeoutError') },
   ];
 }
 
 /** Other replicas go on with the job, and their successes would hide that this one does not. */
 function stray(run: RunState): Step {
   const { job, fireTimeMs } = run;
-  if (job.timeoutMs !== undefined) return [{ ...run, phase: 'stray' }];
+  if (job.timeoutMs !== undefined) return [run];
   const message = `${job.name} does not run on this replica while its run for ${timeOf(fireTimeMs)}, which lost its session, has not returned; restart the process, or set timeoutMs to go on beside such a run`;
-  return [
-    { ...run, phase: 'stray' },
-    { type: 'warn', message },
-    { type: 'showStuck', fireTimeMs },
-  ];
+  return [run, { type: 'warn', message }, { type: 'showStuck', fireTimeMs }];
 }
 
 /** Programs rely on a function not overlapping itself, so only `timeoutMs`, an unlock or a request leads here. */
@@ -156,6 +154,6 @@ function abandon(run: RunState): Step {
 }
 
 function detach(run: RunState): Step {
-  const next: Step = [{ ...run, phase: 'detached' }, { type: 'detach' }];
-  return run.phase === 'stray' && !run.job.timeoutMs ? [...next, { type: 'showStuck', fireTimeMs: null }] : next;
+  const next: Step = [{ ...run, isStray: false }, { type: 'detach' }];
+  return run.isStray && !run.job.timeoutMs ? [...next, { type: 'showStuck', fireTimeMs: null }] : next;
 }

@@ -73,7 +73,8 @@ export class Ledger {
   get #events(): readonly JobEvent[] {
     const events = withRecent(this.#stored, this.view.summary.recent);
     for (const event of this.#added) {
-      const index = events.findIndex((each) => event.kind === 'run' && isSameRun(each, event));
+      const token = event.kind === 'run' && event.fencingToken;
+      const index = events.findIndex((each) => each.kind === 'run' && each.fencingToken === token);
       events[index < 0 ? events.length : index] = event;
     }
     return events;
@@ -162,7 +163,7 @@ export class Ledger {
     this.#set({ refunds: this.summary.refunds.filter((each) => each !== fireTimeMs) });
   }
 
-  /** Enters how a run has ended, or corrects its entry. @param slot null if a later run has taken its key */
+  /** Enters how a run has ended, in place of any crash that was presumed. @param slot null if a later run has taken its key */
   addRun(ended: JobRun, slot: RunSlot | null): void {
     const run = withoutLabels(ended);
     const { entered, failureCount, refunds } = this.summary;
@@ -261,9 +262,6 @@ const withoutLabels = (run: JobRun): JobRun => ({
   ...run,
   instance: run.instance ? { ...run.instance, labels: {} } : null,
 });
-
-const isSameRun = (event: JobEvent, run: JobRun): boolean =>
-  event.kind === 'run' && event.fencingToken === run.fencingToken;
 
 const isMadeUpFor = ({ fencingToken, fireTimeMs }: JobRun, runs: readonly JobRun[]): boolean =>
   runs.some(

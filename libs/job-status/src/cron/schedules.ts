@@ -9,7 +9,6 @@ const SECOND_MS = 1_000;
 const MAX_CACHED_SCHEDULES = 4_096;
 /** Enough for a full backlog, which is counted before each of its runs. */
 const MAX_CACHED_RESULTS = 128;
-const NEVER: Schedule = () => Infinity;
 const cache = new Map<string, Schedule>();
 
 /** A stored schedule. One that cannot be read here, as with a time zone that this machine lacks, never fires. */
@@ -24,12 +23,11 @@ export function scheduleOf({ expression, timeZone }: CronSchedule): Schedule {
 /** Keeps its last results, because time zones are slow, and each reading of a job's state repeats the same questions. */
 function parse(expression: string, timezone: string): Schedule {
   const cron = attempt(() => new Cron(expression, { ...CRONER_OPTIONS, timezone }));
-  if (cron === null) return NEVER;
   let results: readonly Record<'fromMs' | 'nextMs', number>[] = [];
   return (afterMs) => {
     const known = results.find(({ fromMs, nextMs }) => fromMs <= afterMs && afterMs < nextMs);
     if (known !== undefined) return known.nextMs;
-    const nextMs = attempt(() => cron.nextRun(new Date(afterMs)))?.getTime() ?? Infinity;
+    const nextMs = attempt(() => cron?.nextRun(new Date(afterMs)))?.getTime() ?? Infinity;
     if (Number.isFinite(afterMs)) results = [{ fromMs: afterMs, nextMs }, ...results].slice(0, MAX_CACHED_RESULTS);
     return nextMs;
   };

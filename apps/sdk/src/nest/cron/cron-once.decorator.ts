@@ -1,5 +1,5 @@
 import type { CronRetry } from '../../cron/cron-definition.js';
-import { readDisabled, readPolicy } from '../../cron/cron-options.js';
+import { readFlag, readPolicy } from '../../cron/cron-options.js';
 import { parseSchedule } from '../../cron/schedule.js';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../../option-checks.js';
@@ -65,12 +65,12 @@ export function CronOnce<Provider>(
     );
   if (typeof expression !== 'function') parseSchedule(expression, timeZone, `@CronOnce('${expression}')`);
   const disabled =
-    typeof options.disabled === 'function' ? options.disabled : readDisabled('@CronOnce', options.disabled);
+    typeof options.disabled === 'function' ? options.disabled : readFlag('@CronOnce', 'disabled', options.disabled);
   const job = {
     name: options.name,
     timeZone,
     policy: readPolicy('@CronOnce', options),
-    isDisabled: () => readDisabled('@CronOnce', typeof disabled === 'function' ? disabled() : disabled),
+    isDisabled: () => readFlag('@CronOnce', 'disabled', typeof disabled === 'function' ? disabled() : disabled),
     // The provider is an instance of the decorated class. `parseSchedule` refuses undefined.
     expressionOf: (provider: object) =>
       typeof expression === 'function' ? (expression(provider as Provider) as string) : expression,
