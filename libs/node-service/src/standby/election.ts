@@ -54,7 +54,7 @@ const hasLoaded = ({ store }: Candidacy): boolean => store === 'sound' || store 
  * who serves, so a wrong guess costs a pause. See docs/internals/decisions/0041-standbys.md.
  */
 export class Election implements Standbys {
-  private readonly watch = new RosterWatch((listed) => this.succession.hasMissingKey(listed));
+  private readonly watch: RosterWatch;
   private readonly heartbeat: Heartbeat;
   private readonly succession: Succession;
   private readonly logins: LoginChecks;
@@ -75,6 +75,7 @@ export class Election implements Standbys {
 
   constructor(private readonly parts: ElectionParts) {
     this.succession = new Succession(parts.self);
+    this.watch = new RosterWatch((listed) => this.succession.hasMissingKey(listed), parts.self.contact.addresses);
     this.logins = new LoginChecks(this, parts.clock);
     this.returnLinks = new ReturnLinks(async (contact) => parts.host.canReach?.(contact) ?? true, parts.clock);
     this.heartbeat = new Heartbeat({

@@ -77,3 +77,25 @@ it('replaces a pooled owner that crashes while it loads, but not one whose link 
   expect(vacancyAfter('1', UNLINKED_SILENCE_MS)).toBe('the link and the heartbeat of a have ended');
   expect([vacancyAfter('2', SILENCE_MS, false), vacancyAfter('3', UNLINKED_SILENCE_MS)]).toEqual([null, null]);
 });
+
+it.for([
+  { hasItsAddress: true, firstBeat: '1', vacancy: 'this process has started at the address of a' },
+  { hasItsAddress: false, firstBeat: '1', vacancy: null },
+  { hasItsAddress: true, firstBeat: '0', vacancy: null },
+])('does not wait for the load of a pooled owner whose restart it is: %o', ({ hasItsAddress, firstBeat, vacancy }) => {
+  const watch = new RosterWatch(undefined, [hasItsAddress ? '10.0.0.1:7400' : '10.0.0.2:7400']);
+  const contact = { addresses: ['10.0.0.1:7400'], publicKey: 'a' };
+  for (const heartbeat of [firstBeat, '1', '1'])
+    watch.take(viewOf('loading', { isPooled: true, heartbeat, contact }), SILENCE_MS);
+  expect(watch.vacancy(false)).toBe(vacancy);
+});
+
+it.for([
+  { silentMs: SILENCE_MS, isObsolete: false },
+  { silentMs: SILENCE_MS - 1, isObsolete: true },
+])('keeps a needed process that was paused when its session ended: %o', ({ silentMs, isObsolete }) => {
+  const watch = new RosterWatch(() => true);
+  for (const heartbeat of ['0', '1', '1']) watch.take(viewOf('active', { heartbeat }), silentMs);
+  for (const pausedMs of [null, FORGET_MS]) watch.take(viewOf('active', { heartbeat: null }), pausedMs);
+  expect(watch.view.processes.map((listed) => watch.isObsolete(listed))).toEqual([isObsolete]);
+});

@@ -8,6 +8,8 @@ type Pulse = {
   readonly hasAdvanced: boolean;
   /** The database was slow or away since the last advance, which may explain a missing session. */
   readonly isExcused: boolean;
+  /** It fell silent while it had a session, so the end of that session does not show the end of the process. */
+  readonly wasPaused?: boolean;
 };
 
 /**
@@ -22,7 +24,10 @@ export class RosterWatch {
   private ownerAtStart: string | null | undefined;
 
   /** @param isNeeded whether a process has something that this one lacks */
-  constructor(private readonly isNeeded: (listed: ListedProcess) => boolean = () => false) {}
+  constructor(
+    private readonly isNeeded: (listed: ListedProcess) => boolean = () => false,
+    private readonly ownAddresses: readonly string[] = [],
+  ) {}
 
   /** @param pausedMs the pause before this view; null if the view was late, or the one before it failed */
   take(view: RosterView, pausedMs: number | null): void {
@@ -75,6 +80,8 @@ export class RosterWatch {
     const hasCrashed = hasLostLink && owner.isPooled === true && !mayBeBlocked;
     if (hasCrashed && pulse.silentMs >= (mayReturn ? SILENCE_MS : UNLINKED_SILENCE_MS))
       return `the link and the heartbeat of ${owner.name} have ended`;
+    if (this.isRestartOf(owner) && pulse.silentMs >= SILENCE_MS)
+      return `this process has started at the address of ${owner.name}`;
     return this.isSilent(owner) ? `the heartbeat of ${owner.name} has stopped` : null;
   }
 
@@ -90,13 +97,20 @@ export class RosterWatch {
     const { id, state, isPooled } = listed;
     if (this.liveness(listed) !== 'absent') return false;
     if (state === 'stopping' || this.successorOf(listed) !== undefined) return true;
-    // It may only be paused. On a direct connection, its session would keep it listed.
-    if (isPooled === true && this.wasSeenRunning(listed) && this.isNeeded(listed)) return false;
+    const mayBePaused = isPooled === true || this.pulses.get(id)?.wasPaused === true;
+    if (mayBePaused && this.wasSeenRunning(listed) && this.isNeeded(listed)) return false;
     return (this.pulses.get(id)?.silentMs ?? 0) >= FORGET_MS;
   }
 
   wasSeenRunning({ id }: ListedProcess): boolean {
     return this.pulses.get(id)?.hasAdvanced === true;
+  }
+
+  /** Isolated containers can share their addresses, so an owner that has been seen running does not count. */
+  private isRestartOf(owner: ListedProcess): boolean {
+    const { addresses } = owner.contact;
+    const hasItsAddresses = addresses.length > 0 && addresses.every((address) => this.ownAddresses.includes(address));
+    return owner.isPooled === true && owner.id === this.ownerAtStart && hasItsAddresses && !this.wasSeenRunning(owner);
   }
 
   /** The entry under which the process of an absent one goes on. */
@@ -118,5 +132,6 @@ function nextPulse(before: Pulse | undefined, heartbeat: string | null, pausedMs
   if (heartbeat !== null && heartbeat !== before.heartbeat)
     return { heartbeat, silentMs: 0, hasAdvanced: true, isExcused: isLate };
   const silentMs = isLate ? 0 : before.silentMs + pausedMs;
-  return { heartbeat, silentMs, hasAdvanced: before.hasAdvanced, isExcused: isLate || before.isExcused };
+  const wasPaused = before.wasPaused === true || (heartbeat !== null && silentMs >= SILENCE_MS);
+  return { heartbeat, silentMs, hasAdvanced: before.hasAdvanced, isExcused: isLate || before.isExcused, wasPaused };
 }

@@ -134,3 +134,16 @@ it('a process with the wrong key sits out a short pause, and is relieved after e
     expect(right.watch(wrong, 'link').type).toBe('claim');
   }
 });
+
+it.for([
+  ['right', [{ id: 'right', check: 'right' }]],
+  ['unused', []],
+] as const)(
+  'learns whether the secrets need the key "%s" of an owner that recorded nothing, like 0.6',
+  ([id, keys]) => {
+    const wrong = new Process('wrong', 'wrong');
+    wrong.watch(new Process('old', id), 'vacancy');
+    for (let beat = 0; beat < 2; beat += 1) wrong.serve({ hasOldSessions: true });
+    expect(wrong.listed.data?.keys).toEqual(keys);
+  },
+);

@@ -22,6 +22,8 @@ export type Outlook = {
 /** Remembers, from one heartbeat to the next, what `stanceOf` needs to know. */
 export class Succession {
   private data: DataFacts | undefined;
+  /** The keys of the previous owner, if it did not record which ones the secrets need. Latchkey 0.6 does not. */
+  private unrecordedKeys: DataFacts['keys'] = [];
   private ownerId: string | null = null;
   private ownerKey: string | null = null;
   private isWithOwner = false;
@@ -71,6 +73,7 @@ export class Succession {
     const key = owner?.contact.publicKey ?? null;
     const isOwn = key === this.own.contact.publicKey;
     if (!isOwn) this.data = owner?.data;
+    if (!isOwn) this.unrecordedKeys = this.data === undefined ? (owner?.build.keys ?? []) : [];
     if (id !== this.ownerId) this.unreachedMs = this.vacantMs = 0;
     this.ownerId = id;
     if (key !== this.ownerKey) {
@@ -86,7 +89,8 @@ export class Succession {
 
   /** Call while this process serves from a store that it has loaded as `id`. */
   served(id: string, { clusterVersion, keyIds, hasOldSessions }: NodeFacts): void {
-    const before = this.data?.keys ?? [];
+    const before = [...(this.data?.keys ?? []), ...(keyIds === null ? [] : this.unrecordedKeys)];
+    if (keyIds !== null) this.unrecordedKeys = [];
     const working = this.own.build.keys?.filter((key) => keyIds?.working.has(key.id) === true) ?? [];
     // A key that this process lacks stays listed, so that a process that has it can tell.
     const lacking = before.filter(
