@@ -317,8 +317,9 @@ function attachCompactor({ node, access, clock, events, proposer, options }: Cor
   events.onRoleChanged(() => compactor.stop());
 }
 
-function attachLessor({ node, access, clock, events, proposer }: Core): Lessor {
+function attachLessor({ options, node, access, clock, events, proposer }: Core): Lessor {
   const lessor = new Lessor({
+    hasStandbys: options.standbys !== undefined,
     clock,
     reader: node.state.reader,
     propose: (commands) => {

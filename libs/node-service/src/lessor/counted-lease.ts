@@ -43,6 +43,11 @@ export function checkpointTimeMs(nowMs: number, remainingMs: number): number {
   return intervalMs < MIN_CHECKPOINT_INTERVAL_MS ? Infinity : nowMs + intervalMs;
 }
 
+/** Puts off the first checkpoint since a renewal for as long as any lease goes without one. */
+export function postponeCheckpoint(lease: CountedLease): void {
+  if (!lease.isCheckpointed) lease.checkpointAtMs = lease.deadlineMs - lease.ttlMs + MAX_CHECKPOINT_INTERVAL_MS;
+}
+
 export const nextDueMs = (lease: CountedLease): number => Math.min(lease.deadlineMs, lease.checkpointAtMs);
 
 /** Counts a new TTL from now. If an expiry or a checkpoint may follow in the log, only the next renewal promises that time. */

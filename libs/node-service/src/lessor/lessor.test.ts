@@ -14,7 +14,7 @@ const MAX_LATE_MS = 2_000;
 /** No renewal waits longer for an entry of another. */
 const SHORT_WAIT_MS = 20;
 
-function world() {
+function world(hasStandbys = false) {
   const clock = new VirtualClock();
   const log = new LocalLog();
   const quorum = { isReachable: true, confirmations: 0 };
@@ -22,6 +22,7 @@ function world() {
   const slow: { waiting: (() => void)[] | null } = { waiting: null };
   const lessor = new Lessor({
     clock,
+    hasStandbys,
     reader: log.machine,
     propose: async (commands) => {
       const { waiting } = slow;
@@ -197,6 +198,20 @@ describe('a new leader (FAILURE-MODES 40)', () => {
     expect(log.machine.lease(LEASE)?.remainingTtlMs).toBe(LONG_TTL_MS / 2);
     await lessor.renew([LEASE]);
     expect(log.machine.lease(LEASE)?.remainingTtlMs).toBeNull();
+  });
+
+  it('with standbys, checkpoints only after a minute of silence, and still expires on time', async () => {
+    const { clock, log, lessor, grant, lives } = world(true);
+    lessor.start(1);
+    grant(LEASE, 80_000);
+    grant(OTHER, 10_000);
+    await clock.advance(10_001);
+    expect(lives(OTHER)).toBe(false);
+    await lessor.renew([LEASE]);
+    await clock.advance(59_999);
+    expect(log.proposed.map(({ type }) => type)).toEqual(['leaseExpire']);
+    await clock.advance(10_002);
+    expect(log.proposed.slice(1)).toMatchObject([{ remainingTtlMs: 20_000 }, { remainingTtlMs: 10_000 }]);
   });
 
   it('does so too when the renewal comes while the checkpoint is on its way', async () => {

@@ -7,6 +7,7 @@ import {
   beginCheckpoint,
   checkpointTimeMs,
   nextDueMs,
+  postponeCheckpoint,
   retime,
   type CountedLease,
   type Proposed,
@@ -20,6 +21,8 @@ export type LessorOptions = {
   readonly propose: (commands: readonly Command[]) => Promise<unknown>;
   /** @throws ReplicaError when this node does not lead any more */
   readonly confirmLeadership: () => Promise<void>;
+  /** A standby cannot renew a checkpointed lease during its load, so checkpoints then start later. */
+  readonly hasStandbys?: boolean;
 };
 
 export type Remaining = { readonly ttlMs: number; readonly remainingMs: number };
@@ -285,6 +288,7 @@ export class Lessor {
         run.overdue.push(lease);
         continue;
       }
+      if (this.options.hasStandbys === true) postponeCheckpoint(lease);
       if (lease.checkpointAtMs <= nowMs) checkpoints.push(beginCheckpoint(lease, nowMs, run.term));
       schedule(run, lease);
     }
