@@ -59,8 +59,11 @@ export class PostgresCheckpointStore implements CheckpointStore {
    * its log but cannot save checkpoints keeps everything in memory.
    */
   async connect(): Promise<void> {
-    if (this.connection?.lostReason === null) return;
-    await this.enqueue(() => this.connected());
+    if (this.isClosed || this.connection?.lostReason === null) return;
+    const previewEnd = this.logStore.options.previewEnd?.() ?? null;
+    if (previewEnd === null) await this.enqueue(() => this.connected());
+    // The preview has this connection's slot during the load. After a failure, the first save tries again and reports it.
+    else void previewEnd.then(() => this.connect()).catch(() => undefined);
   }
 
   save(checkpoint: Checkpoint): Promise<void> {

@@ -37,6 +37,8 @@ export type PostgresLogStoreOptions = {
   /** The id under which a standby has claimed the store. A load then fails as `fenced` if another process has it. */
   readonly claimedAs?: string | undefined;
   readonly copies?: CopyChecks;
+  /** While a preview has a connection, returns a promise of its end. */
+  readonly previewEnd?: () => Promise<void> | null;
 };
 
 const PERSIST_TIMEOUT_MS = 6_000;

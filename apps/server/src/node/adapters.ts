@@ -28,7 +28,11 @@ const MIN_PERSIST_TIMEOUT_MS = 5_000;
 export async function createStores(
   settings: NodeSettings,
   logger?: PartLogger,
-  standby?: { readonly claimedAs: string; readonly copies?: CopyWatch },
+  standby?: {
+    readonly claimedAs: string;
+    readonly copies?: CopyWatch;
+    readonly previewEnd?: () => Promise<void> | null;
+  },
 ): Promise<Stores> {
   const { nodeId, clusterId, dataDir, databaseUrl } = settings;
   switch (settings.storage) {

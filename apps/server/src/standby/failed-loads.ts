@@ -6,8 +6,9 @@ const lacksConnections = (error: unknown): boolean =>
   error instanceof Error && (('code' in error && error.code === TOO_MANY_CONNECTIONS) || lacksConnections(error.cause));
 
 /**
- * Turns off the renewals during a load while loads fail. They may take the connection that the load lacks, and they
- * would keep a process ready that cannot serve. A single failure, as from a restart of the database, leaves them on.
+ * Turns off the renewals during a load while loads fail. They would keep a process ready that cannot serve, and
+ * under a limit that the preview cannot see they may take the connection that the load lacks.
+ * A single failure, as from a restart of the database, leaves them on.
  */
 export class FailedLoads {
   private lastAtMs = -Infinity;

@@ -25,8 +25,21 @@ const SELECT_IF_JUDGED = `SELECT FROM ${STORE_ROW} AND owner = $1 AND store_id =
 /** It commits a write, because a primary that has lost its synchronous replica in a failover still serves reads. */
 const CONFIRM = `UPDATE ${IDENTITY_TABLE} SET owner = $1 WHERE owner = $1 AND EXISTS (${SELECT_IF_JUDGED})`;
 
-/** Has a connection of its own, so that no confirmation waits for the load. */
+/** A second one for the preview, and those that the load may have yet to open: for the log, a view and a `LockWatch`. */
+const WANTED_CONNECTIONS = 4;
+const SELECT_IF_SCARCE = `
+  SELECT FROM pg_roles, pg_database d WHERE rolname = session_user AND datname = current_database() AND ${WANTED_CONNECTIONS} > least(
+    nullif(rolconnlimit, -1) - (SELECT count(*) FROM pg_stat_activity WHERE usename = rolname),
+    nullif(datconnlimit, -1) - (SELECT count(*) FROM pg_stat_activity WHERE datid = d.oid))`;
+
+type Work<Result> = (client: ClientBase) => Promise<Result>;
+
+/** Has a connection of its own, so that no confirmation waits for the load. The checkpoint store opens its own only afterwards. */
 export class PostgresPreview implements StorePreview {
+  /** Resolves once the preview is closed and its connections have ended. Null from then on, and before `read`. */
+  end: Promise<void> | null = null;
+  private onEnded = (): void => undefined;
+  private lastTurn: Promise<unknown> = Promise.resolve();
   private readonly connections = new Map<'claim' | 'history', StoreConnection>();
   private checkpoint: CheckpointRecord | null = null;
   private isClosed = false;
@@ -34,7 +47,8 @@ export class PostgresPreview implements StorePreview {
   constructor(private readonly options: JudgedStore & { readonly url: string; readonly nodeId: string }) {}
 
   read(sections: readonly number[]): ReturnType<StorePreview['read']> {
-    return this.connected('claim', async (client) => {
+    this.end ??= new Promise((resolve) => (this.onEnded = resolve));
+    return this.inTurn(async (client) => {
       await client.query(BEGIN_PREVIEW);
       await this.asOwner(client, SELECT_IF_JUDGED);
       const { record, epoch } = await readRecord(client);
@@ -46,8 +60,8 @@ export class PostgresPreview implements StorePreview {
     });
   }
 
-  readCurrentVersions(prefixes: readonly string[]): Promise<readonly StateRow[]> {
-    return this.connected('history', async (client) => {
+  async readCurrentVersions(prefixes: readonly string[]): Promise<readonly StateRow[]> {
+    const search: Work<StateRow[]> = async (client) => {
       await client.query(BEGIN_VIEW);
       await this.asOwner(client, SELECT_IF_JUDGED);
       const { record, epoch } = await readRecord(client);
@@ -56,17 +70,29 @@ export class PostgresPreview implements StorePreview {
       const rows = await readCurrentVersions(client, { ...record, epoch, owner: this.options.owner }, prefixes);
       await client.query('COMMIT');
       return rows;
-    });
+    };
+    const { rowCount } = await this.inTurn((client) => client.query(SELECT_IF_SCARCE));
+    // Delaying the confirmations is better than failing the load.
+    return rowCount === 0 ? this.connected('history', search) : this.inTurn(search);
   }
 
   confirmClaim(): Promise<void> {
-    return this.connected('claim', (client) => this.asOwner(client, CONFIRM));
+    return this.inTurn((client) => this.asOwner(client, CONFIRM));
   }
 
   close(): void {
     this.isClosed = true;
-    for (const connection of this.connections.values()) void connection.end();
+    void Promise.all([...this.connections.values()].map((connection) => connection.end())).then(() => {
+      this.end = null;
+      this.onEnded();
+    });
     this.connections.clear();
+  }
+
+  private inTurn<Result>(work: Work<Result>): Promise<Result> {
+    const result = this.lastTurn.then(() => this.connected('claim', work));
+    this.lastTurn = result.catch(() => undefined);
+    return result;
   }
 
   private async asOwner(client: ClientBase, statement: string): Promise<void> {
@@ -75,10 +101,7 @@ export class PostgresPreview implements StorePreview {
     if (rowCount !== 1) throw claimedByAnother();
   }
 
-  private async connected<Result>(
-    purpose: 'claim' | 'history',
-    work: (client: ClientBase) => Promise<Result>,
-  ): Promise<Result> {
+  private async connected<Result>(purpose: 'claim' | 'history', work: Work<Result>): Promise<Result> {
     const { url, nodeId } = this.options;
     let connection = this.connections.get(purpose);
     try {

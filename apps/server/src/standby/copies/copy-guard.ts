@@ -16,6 +16,8 @@ import { renewStore, type Renewed } from './renew-store.js';
 export class CopyGuard {
   readonly watch: CopyWatch;
   private readonly logger: PartLogger;
+  private preview: InstanceType<StandbyAdapters['PostgresPreview']> | null = null;
+  private readonly previewEnd = (): Promise<void> | null => this.preview?.end ?? null;
 
   constructor(
     private readonly settings: NodeSettings,
@@ -29,7 +31,7 @@ export class CopyGuard {
 
   /** Stores that fail as `fenced` on a copy. They connect at their first load. */
   stores(claimedAs: string): Promise<Stores> {
-    return createStores(this.settings, this.logger, { claimedAs, copies: this.watch });
+    return createStores(this.settings, this.logger, { claimedAs, copies: this.watch, previewEnd: this.previewEnd });
   }
 
   /**
@@ -40,8 +42,10 @@ export class CopyGuard {
   prepare(claimedAs: string, onLeasesKept?: (store: StorePreview) => Promise<void>): Promise<void> {
     const { databaseUrl: url, nodeId } = this.settings;
     return this.watch.prepare(claimedAs, {
-      keepsLeases: async ({ storeId, place }) =>
-        onLeasesKept?.(new this.adapters.PostgresPreview({ url, nodeId, owner: claimedAs, storeId, place })),
+      keepsLeases: async ({ storeId, place }) => {
+        this.preview = new this.adapters.PostgresPreview({ url, nodeId, owner: claimedAs, storeId, place });
+        await onLeasesKept?.(this.preview);
+      },
       renew: (copy) => this.renew(claimedAs, copy),
       msSinceLastWrite: () => this.msSinceLastWrite(claimedAs),
     });
@@ -79,7 +83,7 @@ export class CopyGuard {
   }
 
   private async withStores<Result>(claimedAs: string, work: (stores: Stores) => Promise<Result>): Promise<Result> {
-    const stores = await createStores(this.settings, this.logger, { claimedAs });
+    const stores = await createStores(this.settings, this.logger, { claimedAs, previewEnd: this.previewEnd });
     try {
       return await work(stores);
     } finally {
