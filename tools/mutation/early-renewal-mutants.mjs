@@ -1,6 +1,10 @@
 const tests = ['test/raft/simulation/early-renewals.deep.test.ts'];
 const RENEWALS = { file: 'libs/node-service/src/early-renewals/early-renewals.ts', tests };
 const EFFECTS = { file: 'libs/state-machine/src/preview/command-effects.ts', tests };
+const PREVIEW = {
+  file: 'libs/state-machine/src/preview/lease-preview.ts',
+  tests: ['libs/state-machine/src/preview/lease-preview.test.ts'],
+};
 
 /** Renewals during the load of a takeover. */
 export const EARLY_RENEWAL_MUTANTS = [
@@ -44,8 +48,46 @@ export const EARLY_RENEWAL_MUTANTS = [
     id: 'early-renewal-of-a-shortened-lease',
     breaks: 'a client counts a full TTL, and the next leader only the recorded rest',
     ...EFFECTS,
+    // No simulated lease is silent for the minute that a checkpoint takes with standbys.
+    tests: PREVIEW.tests,
     find: 'leaseCheckpoint: executed,',
     replace: 'leaseCheckpoint: none,',
+  },
+  {
+    id: 'early-extension-of-a-released-hold',
+    breaks: 'a timed hold whose release is in the log is extended',
+    ...EFFECTS,
+    find: 'timedEnd: changesLease,',
+    replace: 'timedEnd: none,',
+  },
+  {
+    id: 'early-extension-by-any-ttl',
+    breaks: 'a client counts a TTL that no leader knows of',
+    ...RENEWALS,
+    find: 'Math.min(leastMs, wantedMs ?? Infinity)',
+    replace: 'wantedMs ?? leastMs',
+  },
+  {
+    id: 'early-extension-of-a-forced-hold',
+    breaks: 'a timed hold that has lost its key is extended',
+    ...PREVIEW,
+    find: ' || this.#mayLackItsKey(leaseId)',
+    replace: '',
+  },
+  {
+    id: 'early-extension-ignores-a-new-ttl',
+    breaks: 'a timed hold is extended by a TTL that the log has shortened',
+    ...PREVIEW,
+    find: 'else if (ttlMs !== null) this.mayGetTtl(leaseId, ttlMs);',
+    replace: '',
+  },
+  {
+    id: 'early-extension-forgets-a-shorter-one',
+    breaks: 'a delayed request cuts an acknowledged extension short',
+    file: 'apps/sdk/src/locks/timed/hold-state.ts',
+    tests: ['apps/sdk/src/locks/timed/hold-state.test.ts'],
+    find: 'Math.min(this.#unsettledTtlMs, ttlMs)',
+    replace: 'ttlMs',
   },
   {
     id: 'renewals-wait-for-the-load',

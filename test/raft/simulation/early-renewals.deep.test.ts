@@ -21,7 +21,6 @@ describe('simulated takeovers of a large store', () => {
       ['early-renewal-ignores-the-tail', 7, 'earlyRenewal'],
       ['early-renewal-of-an-expired-lease', 7, 'earlyRenewal'],
       ['early-renewal-of-a-revoked-lease', 7, 'earlyRenewal'],
-      ['early-renewal-of-a-shortened-lease', 17, 'earlyRenewal'],
       ['renewals-wait-for-the-load', 16, 'unnoticedTakeover'],
     ] as const),
   )('kill the mutant %s', async ([mutant, first, invariant], { signal }) => {
@@ -30,3 +29,12 @@ describe('simulated takeovers of a large store', () => {
     expect(stdout + stderr).toContain(`${invariant} is broken`);
   });
 });
+
+it.for(outsideGate(['early-extension-of-a-released-hold', 'early-extension-by-any-ttl']))(
+  'simulated takeovers with timed locks kill the mutant %s',
+  async (mutant, { signal }) => {
+    const sweep = '--profile standbys --seeds 16..75 --seconds 100 --jobs 1 --stop --including timedLocks';
+    const { stdout, stderr } = await runSimulator(sweep, signal, mutant);
+    expect(stdout + stderr).toContain('earlyRenewal is broken');
+  },
+);

@@ -24,10 +24,10 @@ async function startFilled(databaseUrl: string, settings: Variables = {}) {
   const standby = await PairProcess.start(link.url, settings);
   const token = settings['LATCHKEY_BOOTSTRAP_TOKEN'];
   const options = { endpoints: [active.url, standby.url], ...(token && { token }) };
-  {
-    await using client = await connect(options);
-    await fillStore(client, databaseUrl);
-  }
+  const filler = await connect(options);
+  const saved = await filler.timedLock('saved', { ttlMs: 120_000 }).acquire();
+  await fillStore(filler, databaseUrl);
+  await filler.close();
   const expectKept = async (clients: readonly Latchkey[], fault: () => Promise<unknown>): Promise<void> => {
     const locks = await Promise.all(clients.map((client, at) => client.lock(`held/${at}`).acquire()));
     await fault();
@@ -41,16 +41,18 @@ async function startFilled(databaseUrl: string, settings: Variables = {}) {
       expect([signal.reason, await rival.lock(name).tryAcquire()]).toEqual([undefined, null]);
     await Promise.all(clients.map((client) => client.close()));
   };
-  return { link, active, standby, options, expectKept };
+  return { link, active, standby, options, saved, expectKept };
 }
 
-async function grant({ url }: PairProcess): Promise<string> {
-  const response = await fetch(`${url}/v1/leases`, { method: 'POST', body: '{"ttlMs": 120000}' });
+async function grant({ url }: PairProcess, ttlMs = 120_000): Promise<string> {
+  const response = await fetch(`${url}/v1/leases`, { method: 'POST', body: JSON.stringify({ ttlMs }) });
   return ((await response.json()) as { id: string }).id;
 }
 
-const renew = async ({ url }: PairProcess, id: string): Promise<number> =>
-  (await fetch(`${url}/v1/leases/${id}/keepalive`, { method: 'PUT' })).status;
+const put = async ({ url }: PairProcess, path: string, body?: object): Promise<number> =>
+  (await fetch(`${url}/v1/leases/${path}`, { method: 'PUT', body: body ? JSON.stringify(body) : null })).status;
+
+const renew = (process: PairProcess, id: string): Promise<number> => put(process, `${id}/keepalive`);
 
 describe('a load that outlasts the TTL', () => {
   it('keeps the locks of every released SDK through a planned stop', async () => {
@@ -144,13 +146,53 @@ with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python
     expect(await holder.ended).toMatchObject({ code: 0 });
   });
 
-  it('does without renewals if they take a connection that the load needs', async () => {
-    const { database, active, standby } = await startPair();
-    const id = await grant(active);
-    await queryOnce(database.superuserUrl, `ALTER ROLE ${new URL(database.url).username} CONNECTION LIMIT 4`);
-    await active.program.stop();
-    await standby.active();
-    expect(await renew(standby, id)).toBe(200);
+  it('keeps locks with a role that has four connections', async () => {
+    const database = await createManagedDatabase();
+    const { active, standby, options, saved, expectKept } = await startFilled(database.url);
+    await expectKept([await connect(options)], async () => {
+      await queryOnce(database.superuserUrl, `ALTER ROLE ${new URL(database.url).username} CONNECTION LIMIT 4`);
+      await active.program.stop('SIGKILL');
+      await standby.program.printed(RENEWING);
+      expect(await put(standby, `${saved.id}/keepalive`, { holding: [saved.fencingToken] })).toBe(200);
+    });
+    const saving =
+      "SELECT FROM pg_stat_activity WHERE datname = current_database() AND application_name ~ 'checkpoint'";
+    await expect.poll(() => queryOnce(database.superuserUrl, saving)).toHaveLength(1);
+  });
+
+  it('keeps timed holds that are extended, but none that was taken away', async () => {
+    const { active, standby, options, saved, expectKept } = await startFilled((await createManagedDatabase()).url);
+    await using client = await connect({ ...options, requestTimeoutMs: TTL_MS / 2 });
+    const acquire = (name: string, ttlMs = TTL_MS / 2) => client.timedLock(name, { ttlMs }).acquire();
+    const forced = await acquire('same', 60_000);
+    await client.lock('same').forceRelease();
+    const [same, longer, shorter] = [await acquire('same'), await acquire('longer'), await acquire('shorter')];
+    let waiting: Promise<unknown> = Promise.resolve();
+    await expectKept([], async () => {
+      await active.program.stop('SIGKILL');
+      await standby.program.printed(RENEWING);
+      // These fill the client's window of requests.
+      for (let count = 0; count < 2_100; count += 1) client.kv.get('k').catch(() => undefined);
+      waiting = Promise.allSettled([
+        put(standby, `${forced.id}/ttl`, { ttlMs: 60_000 }),
+        longer.extend({ ttlMs: 60_000 }).then(() => longer.remainingMs > 50_000),
+        shorter.extend({ ttlMs: 3_000 }).then(() => shorter.remainingMs < 3_000),
+      ]);
+      for (let count = 0; count < 7; count += 1) await same.extend().then(() => sleep(1_000));
+      expect(await put(standby, `${saved.id}/ttl`, { ttlMs: 120_000 })).toBe(200);
+    });
+    expect(await waiting).toMatchObject([{ value: 404 }, { value: true }, { value: true }]);
+  });
+
+  it('renews a lease that was silent for over half of its TTL, and one with a new TTL', async () => {
+    const { link, active, standby } = await startFilled((await createManagedDatabase()).url);
+    const [silent, changed] = [await grant(active, TTL_MS), await grant(active)];
+    await sleep(0.6 * TTL_MS);
+    await put(active, `${changed}/ttl`, { ttlMs: 60_000 });
+    await active.program.stop('SIGKILL');
+    await standby.program.printed(RENEWING);
+    const statuses = [silent, changed].map((id) => Promise.race([renew(standby, id), sleep(TTL_MS / 2, 'waits')]));
+    expect(await Promise.all(statuses).finally(() => link.widen())).toEqual([200, 200]);
   });
 
   it('is not ready while its loads keep failing', async () => {

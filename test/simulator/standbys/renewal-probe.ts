@@ -6,21 +6,21 @@ import type { Incarnation } from '../node/incarnation.js';
 import { contentsOf } from './simulated-preview.js';
 import { POLL_MS, type StandbyWorld } from './standby-world.js';
 
+const LONG_TTL_MS = 7_200_000;
+
 /**
- * The invariant `earlyRenewal`. While a node loads, this asks it to renew every lease that its store mentions, also
+ * The invariant `earlyRenewal`. While a node loads, this asks it to renew and extend every lease that its store mentions, also
  * those that no client would still renew, and compares the responses with a full replay.
  */
 export async function probeRenewals({ world, note }: StandbyWorld, node: Incarnation): Promise<void> {
   const { process, access, service } = node;
   const { machine, mentioned } = replay(access.disk.image.memory);
-  const probe = async (id: LeaseId): Promise<void> => {
+  const probe = async (id: LeaseId, ask: () => Promise<{ readonly ttlMs: number } | null>): Promise<void> => {
     const wasFenced = access.isFenced;
-    const renewed = await service.early
-      .renew({ id }, () => true)
-      .catch((error: unknown) => {
-        if (!(error instanceof WireError)) throw error;
-        return null;
-      });
+    const renewed = await ask().catch((error: unknown) => {
+      if (!(error instanceof WireError)) throw error;
+      return null;
+    });
     if (renewed === null) return;
     const broken = (how: string): void =>
       world.violate({ invariant: 'earlyRenewal', message: `lease ${id} was renewed ${how}` });
@@ -29,9 +29,13 @@ export async function probeRenewals({ world, note }: StandbyWorld, node: Incarna
     else if (lease === null) broken('although the log has ended it');
     else if ((lease.remainingTtlMs ?? lease.ttlMs) < renewed.ttlMs) broken('for longer than the next leader counts');
   };
+  const probeBoth = (id: LeaseId): void => {
+    void probe(id, () => service.early.renew({ id }, () => true));
+    void probe(id, () => service.early.extend({ id, ttlMs: LONG_TTL_MS, unchangedSince: 1 }, () => true));
+  };
   note('standby renews early');
   for (; process.isAlive && service.early.loading !== null; await world.sleep(POLL_MS))
-    if (!process.paused) process.run(() => mentioned.forEach((id) => void probe(id)));
+    if (!process.paused) process.run(() => mentioned.forEach(probeBoth));
 }
 
 function replay(disk: MemoryDisk): { readonly machine: StateMachine; readonly mentioned: ReadonlySet<LeaseId> } {

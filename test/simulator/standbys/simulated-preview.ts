@@ -28,7 +28,7 @@ export function simulatedPreview(access: DiskAccess): StorePreview {
         const { rows, tail } = contentsOf(access.disk.image.memory);
         return { rows: rows.filter(({ key }) => sections.includes(key[0] ?? 0)), tail };
       }),
-    readCurrentVersions: () => Promise.reject(new Error('no simulated client sends `holding`')),
+    readCurrentVersions: () => Promise.reject(new Error('the search for locks is not simulated')),
     confirmClaim: () => asOwner(() => undefined),
     close: () => undefined,
   };

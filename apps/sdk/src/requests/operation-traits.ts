@@ -5,8 +5,8 @@ import { OPERATIONS, type ClientRequest, type OperationKind } from '@latchkey/co
  * that the node is alive. No session remembers its outcome.
  */
 export function isOutsideWindow({ op }: ClientRequest): boolean {
-  // An application may release or extend more timed holds at once than a node accepts on one connection.
-  if (op === 'holdRelease' || op === 'leaseRetime') return false;
+  // An application may release more timed holds at once than a node accepts on one connection. Extensions have their own limit.
+  if (op === 'holdRelease') return false;
   return op === 'status' || OPERATIONS[op].kind === 'idempotentWrite';
 }
 

@@ -36,8 +36,14 @@ export const LEASE_OPERATIONS = {
   /**
    * Renews a lease through the log, and changes its TTL if one is given. With `unchangedSince`, the lease must be that of a timed
    * hold, and an extension after that revision causes REVISION_MISMATCH. Needs cluster version 9.
+   *
+   * A process that is loading its store responds to such a request with `unlogged`. `complete`: the hold has that TTL already, and
+   * was renewed. `pending`: nothing has changed, so repeat the request, but the hold lasts for `remainingMs`.
    */
-  leaseRetime: idempotentWrite<OfLease & { readonly ttlMs?: number; readonly unchangedSince?: number }, LeaseResult>({
+  leaseRetime: idempotentWrite<
+    OfLease & { readonly ttlMs?: number; readonly unchangedSince?: number },
+    LeaseResult & { readonly unlogged?: 'complete' | 'pending' }
+  >({
     id: checkLeaseId,
     ttlMs: optional((value, field) => checkInteger(value, field, TTLS_MS)),
     unchangedSince: optional(checkPositive),

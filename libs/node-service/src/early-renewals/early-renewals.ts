@@ -3,6 +3,7 @@ import { commandOfEnvelope, proposedAtMsOfEnvelope, type Clock, type StorePrevie
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   ADMIN_ONLY,
+  BEHAVIOURS,
   leaseId,
   leaseNeed,
   LeasePreview,
@@ -25,6 +26,8 @@ type Run = {
   lastRound: Promise<boolean>;
   nextRound: Promise<boolean> | null;
 };
+
+type IsAllowed = (needs: readonly Need[]) => boolean;
 
 /** A log entry takes about a microsecond to decode for this many bytes. */
 const BYTES_PER_WORK = 32;
@@ -56,9 +59,9 @@ export class EarlyRenewals {
     const startedAtMs = this.clock.nowMs();
     try {
       const preview = await schedulerOf(this.clock).share(previewOf(await store.read(PREVIEW_SECTIONS)), 'apply');
+      const silent = new Set(preview.renewable());
       if (preview.reader.leaseCount === 0) return store.close();
       const readMs = Math.round(this.clock.nowMs() - startedAtMs);
-      const silent = new Set(preview.renewable());
       this.run = { store, preview, readMs, silent, queueKeys: null, lastRound: Promise.resolve(true), nextRound: null };
       this.loading = new Promise((resolve) => (this.endLoading = resolve));
       this.logger.info('renewing leases while the store loads', { readMs });
@@ -94,24 +97,57 @@ export class EarlyRenewals {
   /** Resolves to null if only the loaded node can decide. @throws WireError UNAVAILABLE */
   async renew(
     { id: text, holding }: RequestOf<'leaseKeepAlive'>,
-    isAllowed: (needs: readonly Need[]) => boolean,
+    isAllowed: IsAllowed,
   ): Promise<ResultOf<'leaseKeepAlive'> | null> {
-    const { run, clock } = this;
-    const [id, arrivedAtMs] = [leaseId(text), clock.nowMs()];
+    const [id, arrivedAtMs] = [leaseId(text), this.clock.nowMs()];
+    const run = await this.runFor(id, isAllowed);
     const ttlMs = run?.preview.ttlMsOf(id) ?? null;
     if (run === null || ttlMs === null) return null;
-    const { auth, revision } = run.preview.reader;
-    // Who may use a lease without an owner depends on its keys.
-    if (!isAllowed(auth.leaseOwner(id) === undefined ? ADMIN_ONLY : [leaseNeed(id)])) return null;
+    const { revision } = run.preview.reader;
     if (holding?.some((token) => token <= revision) === true) await (run.queueKeys ??= this.readQueueKeys(run));
     if (holding !== undefined && !run.preview.keeps(id, holding)) return null;
+    const remainingMs = await this.guarantee(run, id, arrivedAtMs + ttlMs);
+    if (remainingMs === null) return null;
+    const knownRevision = (holding ?? []).reduce<number>((highest, token) => Math.max(highest, token), revision);
+    return { revision: knownRevision, id, ttlMs, remainingMs, ...(holding && { lost: [] }) };
+  }
+
+  /** Like `renew`, to which an extension by the present TTL amounts. For any other, an SDK learns how long it can wait. */
+  async extend(request: RequestOf<'leaseRetime'>, isAllowed: IsAllowed): Promise<ResultOf<'leaseRetime'> | null> {
+    const { ttlMs: wantedMs, unchangedSince } = request;
+    const [id, arrivedAtMs] = [leaseId(request.id), this.clock.nowMs()];
+    const run = await this.runFor(id, isAllowed);
+    const leastMs = run?.preview.leastMsOf(id) ?? null;
+    if (run === null || leastMs === null || run.preview.reader.clusterVersion < BEHAVIOURS.timedLocks) return null;
+    const isComplete = run.preview.ttlMsOf(id) === (wantedMs ?? leastMs);
+    const ttlMs = Math.min(leastMs, wantedMs ?? Infinity);
+    if (unchangedSince === undefined) {
+      // It takes effect after the load, and would cut short the renewals that are acknowledged until then.
+      if (ttlMs < leastMs) run.preview.mayGetTtl(id, ttlMs);
+      return isComplete ? this.renew({ id }, isAllowed) : null;
+    }
+    const remainingMs = run.preview.isHold(id) ? await this.guarantee(run, id, arrivedAtMs + ttlMs) : null;
+    if (remainingMs === null) return null;
+    return { revision: unchangedSince, id, ttlMs, remainingMs, unlogged: isComplete ? 'complete' : 'pending' };
+  }
+
+  /** The run, once its preview can judge this lease. Null if the caller may not use the lease. */
+  private async runFor(id: LeaseId, isAllowed: IsAllowed): Promise<Run | null> {
+    const { run } = this;
+    if (run === null) return null;
+    // Who may use a lease without an owner depends on its keys.
+    if (!isAllowed(run.preview.reader.auth.leaseOwner(id) === undefined ? ADMIN_ONLY : [leaseNeed(id)])) return null;
+    if (run.preview.needsQueueKeys(id)) await (run.queueKeys ??= this.readQueueKeys(run));
+    return run;
+  }
+
+  /** Confirms that no leader counts yet, and returns the time left until `untilMs`. Null if this node's own has started. */
+  private async guarantee(run: Run, id: LeaseId, untilMs: number): Promise<number | null> {
     const hasClaim = await this.confirm(run);
     if (this.run !== run) return null;
     if (!hasClaim) throw wireError('UNAVAILABLE', 'this process cannot confirm its claim on the database');
     run.silent.delete(id);
-    const remainingMs = Math.max(0, Math.floor(arrivedAtMs + ttlMs - clock.nowMs()));
-    const knownRevision = (holding ?? []).reduce<number>((highest, token) => Math.max(highest, token), revision);
-    return { revision: knownRevision, id, ttlMs, remainingMs, ...(holding && { lost: [] }) };
+    return Math.max(0, Math.floor(untilMs - this.clock.nowMs()));
   }
 
   /** Renewals share a round only if it begins after they have arrived. */
@@ -135,7 +171,8 @@ export class EarlyRenewals {
       const rows = await run.store.readCurrentVersions(QUEUE_PREFIXES);
       await schedulerOf(this.clock).share(run.preview.addQueueKeys(rows));
     } catch (error) {
-      if (this.run === run) this.logger.warn('renewals with `holding` wait for the load', { error: String(error) });
+      if (this.run === run)
+        this.logger.warn('renewals that depend on the locks wait for the load', { error: String(error) });
     }
   }
 }

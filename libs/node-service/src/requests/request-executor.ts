@@ -25,6 +25,7 @@ import type { AccessControl } from '../auth/access-control.js';
 import { throwIfDenied } from '../auth/denials.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
 import type { EarlyRenewals } from '../early-renewals/early-renewals.js';
+import { LOADING } from '../early-renewals/load-gate.js';
 import type { IdentityQuotas } from '../limits/identity-quotas.js';
 import { ReadRequests } from './read-requests.js';
 import type { ReadSink } from './read-sink.js';
@@ -48,6 +49,7 @@ type Identified<Request> = { readonly id: number; readonly request: Request };
 /** The sender of a frame, and where its responses go. */
 type Caller = { readonly origin: RequestOrigin; readonly sink: AnswerSink; readonly principal: Principal };
 type WriteRequest = RequestWith<'toCommand'>;
+type Renewal = Extract<ClientRequest, { readonly op: 'leaseKeepAlive' | 'leaseRetime' }>;
 type LeaseGranted = Extract<Outcome, { readonly type: 'leaseGranted' }>;
 type Prepared = {
   readonly id: number;
@@ -62,7 +64,7 @@ export type ExecutorParts = HandlerParts & {
   readonly proposer: Pick<Proposer, 'propose' | 'isGated'>;
   readonly access: AccessControl;
   readonly quotas?: Pick<IdentityQuotas, 'reserve' | 'settle'>;
-  readonly early?: Pick<EarlyRenewals, 'loading' | 'renew'>;
+  readonly early?: Pick<EarlyRenewals, 'loading' | 'renew' | 'extend'>;
   readonly acquisitions: AcquisitionParts;
   readonly random: RandomSource;
 };
@@ -107,7 +109,9 @@ export class RequestExecutor {
     const writes: Prepared[] = [];
     const reads: Identified<RequestWith<'read'>>[] = [];
     for (const { id, request } of requests) {
-      if (isHandledBy('toCommand', request)) {
+      if (this.parts.early?.loading && (request.op === 'leaseKeepAlive' || request.op === 'leaseRetime'))
+        this.renewEarly({ id, request }, caller, this.parts.early);
+      else if (isHandledBy('toCommand', request)) {
         const write = this.prepare({ id, request }, newLeaseId, caller);
         const refusal = this.parts.quotas?.reserve(principal, write.command) ?? null;
         if (refusal !== null) sink.fail(id, refusal);
@@ -300,19 +304,26 @@ export class RequestExecutor {
     });
   }
 
-  private respond({ id, request }: Identified<RequestWith<'respond'>>, caller: Caller): void {
-    const { access, early } = this.parts;
+  private renewEarly(
+    { id, request }: Identified<Renewal>,
+    caller: Caller,
+    early: Required<ExecutorParts>['early'],
+  ): void {
     const { sink, principal } = caller;
-    if (early?.loading && request.op === 'leaseKeepAlive') {
-      const { loading } = early;
-      const afterLoad = (): void => void loading.then(() => this.respond({ id, request }, caller));
-      return void early
-        .renew(request, (needs) => access.denial(principal, needs) === null)
-        .then(
-          (result) => (result === null ? afterLoad() : sink.succeed(id, result)),
-          (error: unknown) => sink.fail(id, bodyOf(error)),
-        );
-    }
+    const { loading } = early;
+    const isAllowed = (needs: readonly Need[]): boolean => this.parts.access.denial(principal, needs) === null;
+    (request.op === 'leaseRetime' ? early.extend(request, isAllowed) : early.renew(request, isAllowed)).then(
+      (result) => {
+        if (result !== null) sink.succeed(id, result);
+        else if (request.op === 'leaseRetime' && request.unchangedSince !== undefined) sink.fail(id, LOADING);
+        else void loading?.then(() => this.dispatch([{ id, request }], caller));
+      },
+      (error: unknown) => sink.fail(id, bodyOf(error)),
+    );
+  }
+
+  private respond({ id, request }: Identified<RequestWith<'respond'>>, { sink, principal }: Caller): void {
+    const { access } = this.parts;
     const decided = (denial: ErrorBody | null): void => {
       if (denial !== null) return sink.fail(id, denial);
       const guard = access.guard(principal, needsOfRequest(request));

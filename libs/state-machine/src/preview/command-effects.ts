@@ -9,6 +9,8 @@ export type Tail = {
   /** Only for a command whose effect depends on nothing but leases, access control and the cluster's settings. */
   execute(command: Command): void;
   grant(command: CommandOf<'leaseGrant'>): void;
+  startHold(command: CommandOf<'timedEnter'>): void;
+  retime(command: CommandOf<'leaseRetime'>): void;
   /** The command may create, end or change this lease, depending on data that has not been loaded. */
   doubt(leaseId: LeaseId): void;
   readonly queues: QueueActivity;
@@ -26,14 +28,16 @@ const EFFECTS: { readonly [Type in Command['type']]: Effect<Type> } = {
   leaseGrant: (command, tail) => tail.grant(command),
   leaseRevoke: changesLease,
   leaseExpire: changesLease,
-  leaseRetime: changesLease,
+  leaseRetime: (command, tail) => tail.retime(command),
   timedEnd: changesLease,
-  timedEnter: ({ holdId, names, leaseId, caller }, tail) => {
-    tail.doubt(holdId);
+  timedEnter: (command, tail) => {
+    const { holdId, names, leaseId, caller } = command;
+    tail.startHold(command);
     // Its entries pass to the hold's lease when they are granted.
     for (const name of names) {
       tail.queues.entered({ space: 'locks', name, leaseId, caller });
       tail.queues.left({ space: 'locks', name, leaseId, caller });
+      tail.queues.entered({ space: 'locks', name, leaseId: holdId, caller });
     }
   },
   leaseCheckpoint: executed,

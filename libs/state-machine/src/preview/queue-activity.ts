@@ -20,7 +20,12 @@ type Activity = {
 /** What the commands of the log's tail may have done to the queues. Their outcomes are unknown. */
 export class QueueActivity {
   readonly #byLease = new Map<LeaseId, Activity>();
-  #cleared: KeyRange[] = [];
+  readonly #cleared: KeyRange[] = [];
+
+  /** How many commands so far may have removed entries by force. */
+  get clearedCount(): number {
+    return this.#cleared.length;
+  }
 
   entered(id: QueueEntryId): void {
     this.#note(id, true);
@@ -33,27 +38,30 @@ export class QueueActivity {
   /** Entries in this range may have been removed by force. */
   cleared(range: KeyRange): void {
     if (!QUEUE_RANGES.some((queues) => intersection(queues, range) !== null)) return;
-    if (this.#cleared.push(range) > MAX_CLEARED_RANGES) this.#cleared = [...QUEUE_RANGES];
+    if (this.clearedCount <= MAX_CLEARED_RANGES) this.#cleared.push(range);
   }
 
   /** Whether this key of the checkpoint is certainly still a queue entry of the lease. */
   keeps(leaseId: LeaseId, key: string): boolean {
     const id = entryIdOfKey(key, leaseId) ?? parseLockKey(key);
-    return id?.leaseId === leaseId && !this.#isCleared(key) && !this.#of(leaseId).left.has(nameOf(id));
+    return id?.leaseId === leaseId && !this.isCleared(key) && !this.#of(leaseId).left.has(nameOf(id));
   }
 
   /** How many entries the lease has requested; 0 if any may be gone again, because its token is unknown. */
   openCount(leaseId: LeaseId): number {
     const { open, left } = this.#of(leaseId);
     return [...open].some(
-      ([name, id]) => left.has(name) || [queueKey(id), unpaddedQueueKey(id)].some((key) => this.#isCleared(key)),
+      ([name, id]) => left.has(name) || [queueKey(id), unpaddedQueueKey(id)].some((key) => this.isCleared(key)),
     )
       ? 0
       : open.size;
   }
 
-  #isCleared(key: string): boolean {
-    return this.#cleared.some((range) => contains(range, key));
+  /** Whether the key may have been removed by force since `clearedCount` had this value. */
+  isCleared(key: string, since: number = 0): boolean {
+    return (
+      this.clearedCount > MAX_CLEARED_RANGES || this.#cleared.some((range, at) => at >= since && contains(range, key))
+    );
   }
 
   /** Only keeps a copy, because the first renewal waits for this, and few leases are asked about. */

@@ -6,8 +6,17 @@ import type { CallOptions, RequestPort } from '../../requests/request-port.js';
 /** The cluster keeps the hold for `remainingMs` from `sentAtMs`, unless it is changed after `revision`. */
 export type HoldTime = { readonly revision: number; readonly sentAtMs: number; readonly remainingMs: number };
 
+/** Extensions pass the window of requests, which fills up during a takeover. This keeps them within a node's limit. */
+const MAX_EXTENSIONS_AT_ONCE = 1_024;
+
+type Terms = { readonly ttlMs?: number | undefined; readonly revision: number };
+type Extension = ResultOf<'leaseRetime'> & HoldTime;
+
 /** The requests about a timed hold that has started. None of them needs a session. */
 export class HoldRequests {
+  #extensionCount = 0;
+  readonly #waitingExtensions: (() => void)[] = [];
+
   constructor(
     private readonly requests: RequestPort,
     private readonly clock: Clock,
@@ -20,11 +29,20 @@ export class HoldRequests {
   }
 
   /** Starts the hold's time again. Null if it has ended. */
-  async extend(
-    id: string,
-    { ttlMs, revision }: { readonly ttlMs?: number | undefined; readonly revision: number },
-  ): Promise<HoldTime | null> {
+  async extend(id: string, terms: Terms): Promise<Extension | null> {
     const deadlineMs = this.#deadlineMs();
+    this.#extensionCount += 1;
+    if (this.#extensionCount > MAX_EXTENSIONS_AT_ONCE)
+      await new Promise<void>((resolve) => void this.#waitingExtensions.push(resolve));
+    try {
+      return await this.#retime(id, terms, deadlineMs);
+    } finally {
+      this.#extensionCount -= 1;
+      this.#waitingExtensions.shift()?.();
+    }
+  }
+
+  async #retime(id: string, { ttlMs, revision }: Terms, deadlineMs: number): Promise<Extension | null> {
     for (let unchangedSince = revision; ;) {
       const request = { op: 'leaseRetime', id, unchangedSince, ...(ttlMs !== undefined && { ttlMs }) } as const;
       try {

@@ -9,11 +9,14 @@ import type { HoldRequests, HoldTime } from './hold-requests.js';
 const EXTENDED_TOO_LATE =
   'was extended only after its signal had aborted; the cluster still has the hold, so call release() or resume(id)';
 
+/** An extension that waits for a takeover is repeated after this part of the time left, or sooner. */
+const REPEAT = { fraction: 0.25, maxMs: 250 };
+
 export type HoldFacts = { readonly id: string; readonly name: string; readonly fencingToken: number };
 
 export type HoldParts = {
-  readonly clock: Clock;
-  readonly requests: HoldRequests;
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
+  readonly requests: Pick<HoldRequests, 'read' | 'extend' | 'release'>;
   readonly suspends: Pick<SuspendDetector, 'since'>;
   readonly ended: (state: HoldState) => void;
 };
@@ -29,6 +32,8 @@ export class HoldState {
   isEnded = false;
   remainingAtEndMs = 0;
   #time: HoldTime;
+  /** The lowest TTL requested since the last logged extension. A delayed copy of that request could still take effect. */
+  #unsettledTtlMs = Number.POSITIVE_INFINITY;
   #timer: Timer | null = null;
   /** Null after a release: that error is created on demand. */
   #loss: Error | null = null;
@@ -85,13 +90,10 @@ export class HoldState {
 
   extend(ttlMs: number | undefined): Promise<void> {
     return this.#inTurn(async () => {
-      this.assertHeld();
-      // A shorter TTL can take effect although no response arrives.
-      if (ttlMs !== undefined) this.#limitTo(ttlMs);
-      const time = await this.parts.requests.extend(this.id, { ttlMs, revision: this.#time.revision });
-      if (time !== null && hasCode(this.#loss, 'LOCK_NOT_HELD') && this.#loss.details['reason'] === 'expired')
-        throw new LockNotHeldError(`${this.name} ${EXTENDED_TOO_LATE}`, { details: this.#loss.details });
-      this.#follow(time);
+      while (!(await this.#requestExtension(ttlMs))) {
+        const pauseMs = Math.min(REPEAT.maxMs, this.remainingMs * REPEAT.fraction);
+        await new Promise<void>((resolve) => void this.parts.clock.setTimer(Math.ceil(pauseMs), resolve));
+      }
       this.assertHeld();
     });
   }
@@ -131,7 +133,28 @@ export class HoldState {
     if (this.#controller !== null) inBackground(() => this.#controller?.abort(this.#whyEnded()));
   }
 
+  /** False if the extension has to wait for a takeover. The hold's time does not run during that, so its deadline moves. */
+  async #requestExtension(ttlMs: number | undefined): Promise<boolean> {
+    this.assertHeld();
+    // A shorter TTL can take effect although no response arrives.
+    if (ttlMs !== undefined) this.#limitTo(ttlMs);
+    const time = await this.parts.requests.extend(this.id, { ttlMs, revision: this.#time.revision });
+    if (time !== null && hasCode(this.#loss, 'LOCK_NOT_HELD') && this.#loss.details['reason'] === 'expired')
+      throw new LockNotHeldError(`${this.name} ${EXTENDED_TOO_LATE}`, { details: this.#loss.details });
+    if (time?.unlogged === undefined) {
+      this.#unsettledTtlMs = Number.POSITIVE_INFINITY;
+      this.#follow(time);
+      return true;
+    }
+    const isComplete = time.unlogged === 'complete' && time.ttlMs <= this.#unsettledTtlMs;
+    const remainingMs = Math.min(time.remainingMs, this.#unsettledTtlMs);
+    if (isComplete || time.sentAtMs + remainingMs > this.#time.sentAtMs + this.#time.remainingMs)
+      this.#follow({ ...time, remainingMs });
+    return isComplete;
+  }
+
   #limitTo(ttlMs: number): void {
+    this.#unsettledTtlMs = Math.min(this.#unsettledTtlMs, ttlMs);
     const sentAtMs = this.parts.clock.nowMs();
     if (leaseDeadlineMs(0, ttlMs) < this.remainingMs)
       this.#follow({ revision: this.#time.revision, sentAtMs, remainingMs: ttlMs });

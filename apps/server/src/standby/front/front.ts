@@ -21,8 +21,8 @@ import { WaitingClients } from './waiting-clients.js';
 
 /** What an operator needs of a process that is cut off from its database. */
 const DIAGNOSTIC_PATH = /^\/(?:(?:v1\/(?:status|cluster|auth)|metrics|ui)\/?(?:\?|$)|ui\/)/i;
-/** What can carry a renewal: its route, and the connections of the SDK and of Socket.IO. */
-const RENEWAL_PATH = /^\/(?:v1\/leases\/[^/?]+\/keepalive\/?(?:\?|$)|latchkey\/|socket\.io\/)/i;
+/** What can carry a renewal: its routes, and the connections of the SDK and of Socket.IO. */
+const RENEWAL_PATH = /^\/(?:v1\/leases\/[^/?]+\/(?:keepalive|ttl)\/?(?:\?|$)|latchkey\/|socket\.io\/)/i;
 const DRAIN_STEP_MS = 10;
 /** Gives a busy keep-alive client time for one more request, whose response tells it to close. */
 const MIN_DRAIN_MS = 100;

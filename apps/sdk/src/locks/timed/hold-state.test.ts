@@ -1,0 +1,26 @@
+import { expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../../test/support/virtual-clock.js';
+import { HoldState, type HoldParts } from './hold-state.js';
+
+const TTL_MS = 10_000;
+const SHORT_MS = 1_000;
+
+it('waits for a logged extension while an earlier one with a shorter TTL could still arrive', async () => {
+  const clock = new VirtualClock();
+  const time = () => ({ id: 'h', revision: 2, sentAtMs: clock.nowMs(), ttlMs: TTL_MS, remainingMs: TTL_MS });
+  const extend = vi.fn<HoldParts['requests']['extend']>(async () => ({ ...time(), unlogged: 'complete' }));
+  const requests = { extend, read: async () => null, release: async () => undefined };
+  const parts = { clock, requests, suspends: { since: () => null }, ended: () => undefined };
+  const hold = new HoldState(parts, { id: 'h', name: 'cart', fencingToken: 2 }, time());
+  await hold.extend(TTL_MS);
+  extend.mockRejectedValueOnce(new Error('no response'));
+  await expect(hold.extend(SHORT_MS)).rejects.toThrow('no response');
+
+  const extended = hold.extend(TTL_MS).then(() => hold.remainingMs);
+  for (let elapsedMs = 0; elapsedMs < 3 * SHORT_MS; elapsedMs += 100) await clock.advance(100);
+  hold.assertHeld();
+  expect(hold.remainingMs).toBeLessThan(SHORT_MS);
+  extend.mockImplementation(async () => time());
+  await clock.advance(SHORT_MS);
+  expect(await extended).toBeGreaterThan(TTL_MS - 2 * SHORT_MS);
+});
