@@ -43,6 +43,8 @@ export const BEHAVIOURS = {
   jumps: 9,
   /** Also Latchkey 0.7: timed locks, changes of a lease's TTL, and requests for more than 64 locks. */
   timedLocks: 9,
+  /** Also Latchkey 0.7: the record of which revisions are steps of one sync. */
+  syncSteps: 9,
 } as const;
 
 export type Behaviour = (typeof BEHAVIOURS)[keyof typeof BEHAVIOURS];

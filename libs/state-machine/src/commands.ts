@@ -5,7 +5,7 @@ import type { LockCommand } from './locks/command-types.js';
 import type { InstanceRegisterCommand } from './instances/instance.js';
 import type { AuthCommand } from './auth/command-types.js';
 import type { RolloutCommand, StartCommand } from './rollouts/command-types.js';
-import type { SyncCommitCommand, SyncPlanCommand } from './sync/command-types.js';
+import type { SyncCommitCommand, SyncPlanCommand, SyncStepCommand } from './sync/command-types.js';
 
 /** Key prefixes whose lease-bound keys form queues: `locks/<name>/<lease id>`, `elections/<name>/<lease id>`. */
 export type QueueSpace = 'locks' | 'elections';
@@ -64,13 +64,14 @@ export type TransactionOperation = {
 export type Operation = PutOperation | DeleteOperation | RangeOperation | TransactionOperation;
 
 /** Commands that list settings to write, now or at the end of a roll-out. */
-export type ChangeCommand = ConfigChangeCommand | StartCommand | SyncCommitCommand | SyncPlanCommand;
+export type ChangeCommand = ConfigChangeCommand | StartCommand | SyncCommitCommand | SyncStepCommand | SyncPlanCommand;
 
 export const isChangeCommand = (command: Command | Operation | undefined): command is ChangeCommand =>
   command?.type === 'configChange' ||
   command?.type === 'rolloutStart' ||
   command?.type === 'checkStart' ||
   command?.type === 'syncCommit' ||
+  command?.type === 'syncStep' ||
   command?.type === 'syncPlan';
 
 export type ValueCommand = PutOperation | TransactionOperation | ChangeCommand;
@@ -98,6 +99,7 @@ export type Command =
   | InstanceRegisterCommand
   | RolloutCommand
   | SyncCommitCommand
+  | SyncStepCommand
   | SyncPlanCommand
   /**
    * Refused as LEASE_EXISTS if the id is in use or ended recently. A client that retries its own grant learns from this

@@ -131,7 +131,16 @@ export {
 } from './rollouts/rollouts.js';
 export { mayStillRead } from './rollouts/trust.js';
 export { layerCandidates } from './rollouts/layer-candidates.js';
-export { NO_HEAD, type Claim, type PendingClaims, type Stamp, type SyncHead, type SyncRecord } from './sync/claims.js';
+export {
+  KEPT_SYNC_STEPS,
+  NO_HEAD,
+  type Claim,
+  type StoredSyncStep,
+  type PendingClaims,
+  type Stamp,
+  type SyncHead,
+  type SyncRecord,
+} from './sync/claims.js';
 export { blocksClaims } from './sync/blocked-claims.js';
 export type { ClaimMark, SyncCommitCommand, SyncedNamespace, SyncPlanCommand } from './sync/command-types.js';
 export {

@@ -28,6 +28,7 @@ export function batchWeight(command: Command): number {
     case 'put':
       return OVERHEAD_BYTES + command.key.length + command.value.byteLength;
     case 'syncCommit':
+    case 'syncStep':
     case 'syncPlan':
       return MAX_BATCH_BYTES;
     case 'configChange':

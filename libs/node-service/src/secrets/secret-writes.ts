@@ -77,7 +77,7 @@ export class SecretWrites {
 
   /** The planner of a sync has applied these rules already, and only a secret that has come since could add to that. */
   private isSyncWithoutSecrets(command: Command): boolean {
-    if (command.type !== 'syncCommit' && command.type !== 'syncPlan') return false;
+    if (command.type !== 'syncCommit' && command.type !== 'syncStep' && command.type !== 'syncPlan') return false;
     const { prefix, writes } = command;
     const folders = new Set(
       prefix === CONFIG_PREFIX ? writes.map(({ name }) => name.slice(0, name.indexOf('/') + 1)) : [''],

@@ -22,6 +22,7 @@ export function settingValuesOf(command: Command | Operation): readonly SettingV
     case 'rolloutStart':
     case 'checkStart':
     case 'syncCommit':
+    case 'syncStep':
     case 'syncPlan':
       return command.writes
         .map(({ name, value }) => value && { key: command.prefix + name, value })

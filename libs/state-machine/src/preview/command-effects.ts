@@ -73,6 +73,7 @@ const EFFECTS: { readonly [Type in Command['type']]: Effect<Type> } = {
   rolloutEnd: none,
   checkStart: none,
   syncCommit: none,
+  syncStep: none,
   syncPlan: none,
 };
 

@@ -2,7 +2,7 @@ import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
 import { key as toKey } from '../ids.js';
 import { newClaim, replaceClaim } from './claim-changes.js';
-import { MIGRATED_STAMP, type Claimant, type Stamp } from './claims.js';
+import { KEPT_SYNC_STEPS, MIGRATED_STAMP, type Claimant, type PendingClaims, type Stamp } from './claims.js';
 
 /** `name` is the key within the namespace. */
 export type ClaimedWrite = {
@@ -15,7 +15,7 @@ export type ClaimedWrite = {
 export function* claimWrites(
   { state, pace }: ApplyContext,
   prefix: string,
-  claimant: Claimant,
+  { step, ...claimant }: Claimant & Pick<PendingClaims, 'step'>,
   writes: readonly ClaimedWrite[],
 ): Steps {
   const { syncRecords, keySpace, hash } = state;
@@ -29,5 +29,11 @@ export function* claimWrites(
     replaceClaim(state, key, claimant.source, value && newClaim(claimant, stamp, revision));
   }
   const { author } = claimant.source === '' ? claimant : head;
-  syncRecords.setHead(prefix, { ...head, serial: head.serial + 1, revision, author, isPurged: false }, hash);
+  const recorded = step &&
+    revision > keySpace.revision && { steps: [...(head.steps ?? []), { ...step, revision }].slice(-KEPT_SYNC_STEPS) };
+  syncRecords.setHead(
+    prefix,
+    { ...head, ...recorded, serial: head.serial + 1, revision, author, isPurged: false },
+    hash,
+  );
 }

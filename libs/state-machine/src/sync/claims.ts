@@ -37,6 +37,21 @@ export type Claim = Claimant & {
   readonly isPinned: boolean;
 };
 
+/** One write of a sync that goes file by file. */
+export type SyncStep = {
+  /** The same in all steps of that sync. */
+  readonly run: string;
+  /** How many steps were stored before. */
+  readonly index: number;
+  /** The prefix of the namespace that is to follow; empty in the last step. */
+  readonly next: string;
+};
+
+export type StoredSyncStep = SyncStep & { readonly revision: number };
+
+/** For each namespace. */
+export const KEPT_SYNC_STEPS = 100;
+
 export type SyncHead = {
   /** Counts the syncs, because one that only adopts values has no revision. */
   readonly serial: number;
@@ -48,6 +63,8 @@ export type SyncHead = {
   readonly isPurged: boolean;
   /** The hashes by which 0.5 named the deleted keys that had left the file, each with its revision. */
   readonly dropped: readonly (readonly [hash: string, revision: number])[];
+  /** Oldest first. Absent until there is one, so that the row stays as cluster version 8 has it. */
+  readonly steps?: readonly StoredSyncStep[];
 };
 
 /** `claims` are by the key within the namespace. */
@@ -56,7 +73,16 @@ export type SyncRecord = { readonly head: SyncHead; readonly claims: ReadonlyMap
 export const NO_HEAD: SyncHead = { serial: 0, revision: 0, author: '', isPurged: false, dropped: [] };
 
 /** The claims that a roll-out makes if it is promoted. `stamps` are in the order of its candidate. */
-export type PendingClaims = Omit<Claimant, 'author'> & { readonly stamps: readonly Stamp[] };
+export type PendingClaims = Omit<Claimant, 'author'> & { readonly stamps: readonly Stamp[]; readonly step?: SyncStep };
+
+export const STEP: Codec<SyncStep> = {
+  encode: (sink, { run, index, next }) => {
+    sink.text(run);
+    sink.varint(index);
+    sink.text(next);
+  },
+  decode: (source) => ({ run: source.text(NAME_LENGTH), index: source.varint(), next: source.text(NAME_LENGTH) }),
+};
 
 export const STAMP: Codec<Stamp> = {
   encode: (sink, { form, fingerprint, isExclusive }) => {
@@ -91,7 +117,7 @@ export const CLAIM: Codec<Claim> = {
 };
 
 export const HEAD: Codec<SyncHead> = {
-  encode: (sink, { serial, revision, author, isPurged, dropped }) => {
+  encode: (sink, { serial, revision, author, isPurged, dropped, steps }) => {
     sink.varint(serial);
     sink.varint(revision);
     sink.text(author);
@@ -101,6 +127,12 @@ export const HEAD: Codec<SyncHead> = {
       sink.text(hash);
       sink.varint(droppedAt);
     }
+    if (steps === undefined) return;
+    sink.varint(steps.length);
+    for (const step of steps) {
+      STEP.encode(sink, step);
+      sink.varint(step.revision);
+    }
   },
   decode: (source) => ({
     serial: source.varint(),
@@ -108,20 +140,26 @@ export const HEAD: Codec<SyncHead> = {
     author: source.text(TEXT_LENGTH),
     isPurged: decodeFlag(source),
     dropped: decodeList(source, () => [source.text(NAME_LENGTH), source.varint()] as const),
+    ...(source.remaining > 0 && {
+      steps: decodeList(source, () => ({ ...STEP.decode(source), revision: source.varint() })),
+    }),
   }),
 };
 
+/** Must come last in its row. */
 export const PENDING_CLAIMS: Codec<PendingClaims> = {
-  encode: (sink, { source, fileName, stamps }) => {
+  encode: (sink, { source, fileName, stamps, step }) => {
     sink.text(source);
     sink.text(fileName);
     sink.varint(stamps.length);
     for (const stamp of stamps) STAMP.encode(sink, stamp);
+    if (step !== undefined) STEP.encode(sink, step);
   },
   decode: (source) => ({
     source: source.text(NAME_LENGTH),
     fileName: source.text(TEXT_LENGTH),
     stamps: decodeList(source, STAMP.decode),
+    ...(source.remaining > 0 && { step: STEP.decode(source) }),
   }),
 };
 

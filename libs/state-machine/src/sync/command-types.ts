@@ -1,6 +1,6 @@
 import type { SettingsChange, SettingWrite } from '../config/command-types.js';
 import type { RolloutPlan } from '../rollouts/rollout.js';
-import type { Stamp } from './claims.js';
+import type { Stamp, SyncStep } from './claims.js';
 
 /**
  * Logs store indexes into this list, so never reorder it.
@@ -45,6 +45,9 @@ export type SyncCommitCommand = Omit<SettingsChange, 'writes'> & {
   /** The instances have accepted the writes within this time. Each changed namespace then lists a promoted check. */
   readonly checkTimeoutMs?: number;
 };
+
+/** One of the commits of a sync that goes file by file. */
+export type SyncStepCommand = Omit<SyncCommitCommand, 'type'> & { readonly type: 'syncStep'; readonly step: SyncStep };
 
 /** A plan of a change in several namespaces. Its roll-out has the prefix `config/`. */
 export type SyncPlanCommand = SettingsChange & {

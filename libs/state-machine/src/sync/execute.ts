@@ -17,23 +17,23 @@ import { auditRollout } from '../rollouts/transitions.js';
 import { blocksClaims } from './blocked-claims.js';
 import { copyOfBase, newClaim, replaceClaim } from './claim-changes.js';
 import { claimWrites, type ClaimedWrite } from './claim-writes.js';
-import { MIGRATED_STAMP, type Claimant } from './claims.js';
+import { MIGRATED_STAMP, type Claimant, type SyncStep } from './claims.js';
 import type { SyncCommitCommand, SyncedNamespace } from './command-types.js';
 
 type Part = SyncedNamespace & { readonly writes: ClaimedWrite[] };
 
-export function* executeSyncCommit(context: ApplyContext, command: SyncCommitCommand): Steps<Outcome> {
+export function* executeSyncCommit(context: ApplyContext, command: SyncCommitCommand, step?: SyncStep): Steps<Outcome> {
   const { state, actor } = context;
   const parts = partsOf(command);
   if (parts === null) return refusal('MALFORMED');
   if (yield* isOutdated(context, command, parts)) return refusal('BASIS_CHANGED');
-  if (command.rollout !== null) return yield* startRollout(context, command, command.rollout);
+  if (command.rollout !== null) return yield* startRollout(context, command, command.rollout, step);
   const refused = refuseChange(state, command) ?? refusePart(state, command, parts);
   if (refused !== null) return refused;
   for (const part of parts) {
     const claimant = { source: command.source, fileName: part.fileName, author: actor?.identity ?? command.author };
     yield* applyMarks(context, part, claimant, command.formerSource);
-    yield* claimWrites(context, part.prefix, claimant, part.writes);
+    yield* claimWrites(context, part.prefix, { ...claimant, ...(step && { step }) }, part.writes);
     state.hash.mixText(part.comment);
     yield* recordCheck(context, command, part);
   }
@@ -108,13 +108,22 @@ function refusePart(
   return null;
 }
 
-function* startRollout(context: ApplyContext, command: SyncCommitCommand, plan: RolloutPlan): Steps<Outcome> {
+function* startRollout(
+  context: ApplyContext,
+  command: SyncCommitCommand,
+  plan: RolloutPlan,
+  step?: SyncStep,
+): Steps<Outcome> {
   const { namespaces, source, prefix, writes } = command;
   const [only] = namespaces;
   if (namespaces.length > 1 || only?.prefix !== prefix || only.marks.length > 0) return refusal('MALFORMED');
   const options = { plan, comment: only.comment, isPlan: false, isStrict: false, ifRunning: true };
   const sync = { source, fileName: only.fileName, stamps: writes.map(({ stamp = MIGRATED_STAMP }) => stamp) };
-  return yield* executeStart(context, { ...command, ...options, type: 'checkStart' }, sync);
+  return yield* executeStart(
+    context,
+    { ...command, ...options, type: 'checkStart' },
+    { ...sync, ...(step && { step }) },
+  );
 }
 
 function* applyMarks(context: ApplyContext, part: Part, claimant: Claimant, formerSource: string): Steps {

@@ -2,11 +2,14 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { Command } from '../commands.js';
+import { rowValue } from '../config/config-rows.js';
 import { SECRET_MARKER } from '../config/secret-marker.js';
 import { key } from '../ids.js';
+import { decodeWhole } from '../rows/section-rows.js';
 import type { StateMachine } from '../state-machine.js';
 import { RowStore } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
+import { KEPT_SYNC_STEPS, PENDING_CLAIMS } from './claims.js';
 import type { SyncCommitCommand } from './command-types.js';
 
 type Values = Readonly<Record<string, string | null>>;
@@ -131,6 +134,23 @@ describe('the record of syncs', () => {
     machine.run(edit({ 'a/x': '1', 'a/y': '1' }, '[sync a.yaml]'), edit({ 'a/x': '2' }));
     machine.do({ type: 'clusterUpdate', version: BEHAVIOURS.sources, quotaBytes: machine.state.dataBytes + 1 });
     expect([basesOf(machine, 'x'), machine.do(edit({ 'a/z': '1' }))]).toMatchObject([[['', '1']], { count: 1 }]);
+  });
+
+  it('keeps the newest steps of syncs, also through a checkpoint', () => {
+    const [machine, restarted] = [new TestMachine(), new TestMachine()];
+    for (let index = 0; index <= KEPT_SYNC_STEPS; index += 1)
+      machine.do({ ...sync(machine, { 'a/x': `${index}` }), type: 'syncStep', step: { run: 'r', index, next: B } });
+    const { lastApplied, revision } = machine.state;
+    new RowStore().save(machine.state.takeChanges()).restoreInto(restarted.state, { index: lastApplied, term: 1 });
+    const [steps, unwritten] = [A, B].map((prefix) => restarted.state.syncRecords.get(prefix)?.head.steps);
+    expect([steps?.length, unwritten]).toEqual([KEPT_SYNC_STEPS, undefined]);
+    expect(steps?.at(-1)).toEqual({ run: 'r', index: KEPT_SYNC_STEPS, next: B, revision });
+  });
+
+  it.each([{}, { step: { run: 'r', index: 1, next: B } }])('stores the claims of a running roll-out: %j', (more) => {
+    const pending = { source: 'git', fileName: 'a.yaml', stamps: [stamp], ...more };
+    const row = rowValue((sink) => PENDING_CLAIMS.encode(sink, pending));
+    expect(decodeWhole(row, PENDING_CLAIMS.decode)).toEqual(pending);
   });
 
   it('is part of the state hash', () => {

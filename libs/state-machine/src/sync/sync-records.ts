@@ -62,7 +62,7 @@ export class SyncRecords {
   setHead(prefix: string, head: SyncHead, hash: StateHash): void {
     this.#heads.set(prefix, head);
     this.#namespace(prefix).head = head;
-    hash.mixText(prefix + head.author);
+    hash.mixText(prefix + head.author + (head.steps?.at(-1)?.run ?? ''));
     for (const number of [head.serial, head.revision, Number(head.isPurged), head.dropped.length])
       hash.mixNumber(number);
   }
