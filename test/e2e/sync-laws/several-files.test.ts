@@ -42,13 +42,14 @@ describe('taking back a commit of two files', () => {
     },
   );
 
-  it('--all is one change, which a sync keeps and a second undo reverts', async () => {
+  it('--all is one change, which a sync keeps and an undo of its revision reverts', async () => {
     await using stage = newStage();
     const { service, files } = await committed(stage);
     expect(await exitsWith(0, stage.command('undo base --all --dry-run', LAYERS))).toContain('- orders/added = 1');
     await exitsWith(0, stage.command('undo base --all --wait', LAYERS));
     expect(await exitsWith(0, stage.sync(files, { source: 'shop' }))).toMatch(/user stays "old".*undo of revision/);
-    await exitsWith(0, stage.command('undo orders --all --wait', LAYERS));
+    const undo = await stage.config('base').get('host');
+    await exitsWith(0, stage.command(`undo orders --all --wait --revision ${undo?.revision}`, LAYERS));
     expect(service.applied).toEqual([OLD, NEW, OLD, NEW]);
   });
 
@@ -65,13 +66,6 @@ describe('taking back a commit of two files', () => {
     await stage.config('orders').purgeHistory();
     expect((await stage.command('undo base --all', LAYERS)).text).toContain('history of orders was cut');
     expect(await stage.config('base').get('host')).toMatchObject({ revision });
-  });
-
-  it('names the other files of a sync that went file by file', async () => {
-    await using stage = newStage();
-    await committed(stage, ['--rollout', '100%', '--bake', '1ms']);
-    for (const line of ['undo base --dry-run', 'undo base --all'])
-      expect(await exitsWith(0, stage.command(line, LAYERS))).toContain('may also have changed orders (last synced');
   });
 });
 
@@ -129,7 +123,9 @@ it('shows the changes of 105 files in a comment, and counts the unchanged ones',
   const files = Object.fromEntries(Array.from({ length: 105 }, (_, at) => [`n${at}.json`, '{"max": 1}']));
   const call = { flags: ['--markdown'] };
   expect((await exitsWith(0, stage.plan(files, call))).match(/\+ max = 1/g)).toHaveLength(105);
-  await exitsWith(0, stage.sync(files));
+  const text = await exitsWith(0, stage.sync(files));
+  expect(text.match(/.*revision/g)).toEqual(['synced 105 keys of 105 namespaces (revision']);
+  expect(text).toContain('and 85 more: no running instance');
   expect(await exitsWith(0, stage.plan({ ...files, 'n50.json': '{"max": 2}' }, call))).toContain(
     '```diff\nn50.json: 1 change\n~ max = 1 -> 2\n104 other files: no changes\n```',
   );
@@ -141,6 +137,19 @@ it('does not take supportEmail for a misspelling of port', async () => {
   await stage.serve('shop', ['orders'], z.object({ port: z.int().default(80) }));
   await exitsWith(10, stage.sync({ 'orders.yaml': 'prot: 81' }));
   expect(await exitsWith(0, stage.sync({ 'orders.yaml': 'supportEmail: help@example.com' }))).toContain('falls back');
+});
+
+it.each([
+  ['sort: 5', {}],
+  ['report: 80', {}],
+  ['part: 5', {}],
+  ['ports: 80', { ports: z.int().optional() }],
+  ['prot: 80', { prot: z.int().optional() }],
+])('only warns when %s replaces port', async (yaml, declared) => {
+  await using stage = newStage();
+  await exitsWith(0, stage.sync({ 'orders.yaml': 'port: 80' }));
+  await stage.serve('shop', ['orders'], z.object({ port: z.int().default(1), ...declared }));
+  expect(await exitsWith(0, stage.sync({ 'orders.yaml': yaml }))).toMatch(/warning: shop falls back for port, and/);
 });
 
 describe('the lock of a sync', () => {

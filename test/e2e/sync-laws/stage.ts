@@ -124,6 +124,12 @@ export class Stage implements AsyncDisposable {
     return syncFile(client, { ...file, format: 'yaml', ...options });
   }
 
+  /** An HTTP request below `/v1/config`. */
+  async post(path: string, body: object, idempotencyKey: string): Promise<unknown> {
+    const headers = { ...bearer(this.site.token), 'idempotency-key': this.prefix + idempotencyKey };
+    return (await callNode(this.site.url, 'POST', `/v1/config/${this.prefix}${path}`, body, headers)).body;
+  }
+
   async auditLog(): Promise<string> {
     const { url, token } = this.site;
     return JSON.stringify((await callNode(url, 'GET', '/v1/audit', undefined, bearer(token))).body);

@@ -20,6 +20,7 @@ export type Comparison = {
   /** Undefined from a node before 0.7. */
   readonly overrides?: LayerOverrides | undefined;
   readonly hasRecords: boolean;
+  readonly recordsSteps?: boolean | undefined;
   /** How to store all changes at once; null if that is not possible. */
   readonly whole: (Pick<PlannedFolder, 'basis' | 'answers'> & { readonly files: readonly SettingsFile[] }) | null;
 };
@@ -56,8 +57,16 @@ async function compareGroup(job: SyncJob, group: readonly SettingsFile[], check:
     if (result instanceof LatchkeyError) errors.push(errorOfFile(result, file));
     else if (result !== undefined) files.push(comparedFile(result, file));
   }
-  const { hidden, overrides, hasRecords, isAtomic, basis, answers } = planned;
-  return { files, errors, hidden, overrides, hasRecords, whole: isAtomic ? { files: group, basis, answers } : null };
+  const { hidden, overrides, hasRecords, recordsSteps, isAtomic, basis, answers } = planned;
+  return {
+    files,
+    errors,
+    hidden,
+    overrides,
+    hasRecords,
+    recordsSteps,
+    whole: isAtomic ? { files: group, basis, answers } : null,
+  };
 }
 
 /** A folder that is too large for one request is still one change if the files that change are not. */
@@ -78,6 +87,7 @@ async function compareGroups(
       hidden,
       overrides: joinedOverrides(parts),
       hasRecords: parts.every((each) => each.hasRecords),
+      recordsSteps: parts.every((each) => each.recordsSteps),
       whole: null,
     };
   const joint = await compareGroup(job, changed, check);

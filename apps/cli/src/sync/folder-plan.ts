@@ -15,7 +15,7 @@ import { variableClashes, type VariableClash } from './variable-clashes.js';
 import { hasFailed, mergedVerdicts } from './verdicts.js';
 
 export type FolderPlan = Effects &
-  Pick<Comparison, 'whole' | 'hasRecords'> & {
+  Pick<Comparison, 'whole' | 'hasRecords' | 'recordsSteps'> & {
     readonly source: string | null;
     /** The changes are stored under one revision, and not in `steps`. */
     readonly isAtomic: boolean;
@@ -87,6 +87,7 @@ export async function planFolder(
     ...effects,
     whole,
     hasRecords,
+    recordsSteps: comparison.recordsSteps,
     source: job.context.source ?? null,
     isAtomic: whole !== null && job.rollout.stages.length === 0,
     failsMidway,
@@ -107,7 +108,11 @@ export async function planFolder(
     rejecting: fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected')),
     misspellings,
     emptied: emptied.map(({ file }) => file.fileName),
-    isAccepted: !isInConflict && !instances.some(hasFailed) && misspellings.length + emptied.length === 0,
+    isAccepted:
+      !isInConflict &&
+      !instances.some(hasFailed) &&
+      !misspellings.some(({ isRefused }) => isRefused) &&
+      emptied.length === 0,
   };
 }
 
@@ -171,6 +176,9 @@ export const hasDrift = ({ files, overriding }: FolderPlan): boolean =>
   files.some(
     ({ changes, edits }) => changes.length > 0 || edits.some(({ state }) => state !== 'extra' && state !== 'dropped'),
   );
+
+export const hasUndoneDeletion = ({ files }: FolderPlan): boolean =>
+  files.some(({ edits }) => edits.some(({ undoesDeletion }) => undoesDeletion));
 
 const isRead = ({ stacks }: Fleet, namespace: string): boolean =>
   stacks.some(({ namespaces }) => namespaces.includes(namespace));

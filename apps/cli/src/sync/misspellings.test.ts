@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { areAlike } from './misspellings.js';
+import { areAlike, mayBeAnotherWord } from './misspellings.js';
 
 it.each([
   ['port', 80, 'prot', 81, true],
@@ -20,4 +20,20 @@ it.each([
   ['host1', 'a', 'host2', 'b', false],
 ])('%s: %j, replaced by an unused %s: %j, looks misspelt: %s', (...[old, before, path, value, expected]) => {
   expect(areAlike({ namespace: 'a', path: old, value: before }, { namespace: 'a', path, value }, true)).toBe(expected);
+});
+
+it.each([
+  ['port', 'sort', 80, true],
+  ['port', 'report', 80, true],
+  ['db/host', 'db/cost', 80, true],
+  ['maxRate', 'maxDate', 5, true],
+  ['checkout-eu', 'checkout-us', 80, true],
+  ['size', 'side', 5, true],
+  ['port', 'porr', 80, false],
+  ['port', 'oprt', 5, false],
+  ['port', 'prt', 5, false],
+  ['max', 'maximum', 5, false],
+  ['timeout', 'rimeout', 5, false],
+])('%s: 80, replaced by %s: %j, may be another word: %s', (old, path, value, expected) => {
+  expect(mayBeAnotherWord({ namespace: 'a', path: old, value: 80 }, { namespace: 'a', path, value })).toBe(expected);
 });

@@ -1,4 +1,5 @@
-// A new key and a dropped key are each harmless. Together, with like names and values, they are probably a typing mistake.
+// A new key that resembles a dropped one gives a warning. A refusal also needs the running instances' word: one falls back for the old
+// key, and none uses the new one. That alone is no mistake, because a key may be stored before its code is deployed.
 import { isDeepStrictEqual } from 'node:util';
 import type { InstanceVerdict } from '@latchkey/sdk';
 import { isFallback, overlap, type Effect } from '../effects/effects.js';
@@ -6,7 +7,12 @@ import { isWithin, reads, type Changes, type Stack } from '../effects/fleet.js';
 import { differingParts } from '../effects/value-parts.js';
 
 export type Place = { readonly namespace: string; readonly path: string; readonly value: unknown };
-export type Misspelling = { readonly removed: Place; readonly added: Place; readonly service: string };
+export type Misspelling = {
+  readonly removed: Place;
+  readonly added: Place;
+  readonly service: string;
+  readonly isRefused: boolean;
+};
 
 type Evidence = {
   readonly effects: readonly Effect[];
@@ -19,6 +25,7 @@ type Evidence = {
 const MAX_COMPARED_KEYS = 200;
 /** As in `maximum` for `max`, or `timeoutMs` for `timeout`. */
 const MAX_ENDING_LETTERS = 4;
+const MAX_SHORT_WORD_LETTERS = 5;
 
 /** The innermost places that the changes add or remove. */
 export function placesOf(changes: Changes, side: 'added' | 'removed'): readonly Place[] {
@@ -44,7 +51,8 @@ export function misspellingsOf(
       (each) => !overlap(each.path, removed.path) && areAlike(removed, each, unused.has(each)),
     );
     const falling = twins.length === 0 ? [] : fallbacks.filter(({ path }) => overlap(path, removed.path));
-    for (const twin of twins)
+    const refuses = (twin: Place): boolean => (unused.has(twin) || isFlag(removed)) && !mayBeAnotherWord(removed, twin);
+    for (const twin of [...twins.filter(refuses), ...twins.filter((each) => !refuses(each))])
       for (const { namespaces, readers } of stacks) {
         // Only a key that the service would get can have been meant for it.
         if (!namespaces.includes(removed.namespace) || !namespaces.includes(twin.namespace)) continue;
@@ -62,13 +70,13 @@ export function misspellingsOf(
             falling.some((each) => each.service === reader.name && each.namespaces === namespaces && isLost(each))
           );
         });
-        if (loser !== undefined) return { removed, added: twin, service: loser.name };
+        if (loser !== undefined) return { removed, added: twin, service: loser.name, isRefused: refuses(twin) };
       }
     return [];
   });
 }
 
-/** A provider keeps every flag, so it cannot tell whether any code asks for the new one. */
+/** A provider keeps every flag, so it cannot tell whether any code asks for the new one. The loss of the old one must do. */
 const isFlag = ({ value }: Place): boolean => 'state' in Object(value) && 'variants' in Object(value);
 
 /** Names are alike if the part in which they differ is. A loose likeness counts only for a key of the same file that nothing uses. */
@@ -108,6 +116,16 @@ export function areAlike(one: Place, other: Place, isUnused: boolean): boolean {
   // A further word often names another setting, as `maxRetries` beside `max`, so the value must have moved too.
   const hasMoved = (gone === '' || come === '') && hasSameValue;
   return hasOtherEnding || hasMoved;
+}
+
+/** Short words lie close together, as `port`, `part`, `sort` and `report` do, so most likenesses between them mean nothing. */
+export function mayBeAnotherWord(one: Place, other: Place): boolean {
+  const [oldWords, newWords] = [wordsOf(one.path), wordsOf(other.path)];
+  const [gone, come] = [without(oldWords, newWords), without(newWords, oldWords)];
+  const letters = (word: string): string => word.split('').sort().join('');
+  if (gone === '' || come === '' || gone.length > MAX_SHORT_WORD_LETTERS || letters(gone) === letters(come))
+    return false;
+  return gone[0] !== come[0] || (gone.length === come.length && !isDeepStrictEqual(one.value, other.value));
 }
 
 const wordsOf = (path: string): readonly string[] =>

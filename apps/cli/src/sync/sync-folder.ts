@@ -9,8 +9,8 @@ import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
 import { reportOf } from '../report-error.js';
 import { compareFolder } from './compare-folder.js';
-import { hasDrift, planFolder, type FolderPlan } from './folder-plan.js';
-import { runSync, type Run, type Written } from './run-sync.js';
+import { hasDrift, hasUndoneDeletion, planFolder, type FolderPlan } from './folder-plan.js';
+import { MAX_LISTED_WRITES, runSync, type Run, type Written } from './run-sync.js';
 import { runSteps } from './stepwise/run-steps.js';
 import type { SyncJob } from './sync-job.js';
 import { folderJson, folderMarkdown, folderText } from './sync-text.js';
@@ -21,14 +21,15 @@ const NEW_HISTORY = 'the cluster was recreated or restored, so what this sync wr
 export async function showFolderPlan(
   job: SyncJob,
   folder: string,
-  format: PlanFormat & { readonly allLayers?: boolean },
+  format: PlanFormat & { readonly allLayers?: boolean; readonly undoneDeletions?: boolean },
   output: Output,
 ): Promise<void> {
   const comparison = await compareFolder(job, true);
   const { files: compared, errors } = comparison;
   if (errors.length > 0) throw errors[0];
-  if (format.allLayers === true && comparison.overrides === undefined)
-    throw new LatchkeyError('UPGRADE_REQUIRED', '--all-layers needs Latchkey 0.7 on every node');
+  const newFlag = format.allLayers === true ? '--all-layers' : format.undoneDeletions === true && '--undone-deletions';
+  if (newFlag !== false && comparison.overrides === undefined)
+    throw new LatchkeyError('UPGRADE_REQUIRED', `${newFlag} needs Latchkey 0.7 on every node`);
   // A pull request's plan is about its own change.
   const checksStored = format.exitCode === true || compared.every(({ changes }) => changes.length === 0);
   const plan = {
@@ -42,6 +43,7 @@ export async function showFolderPlan(
     output.exitWith(EXIT_CODE.aborted);
   } else if (format.exitCode === true && hasDrift(plan)) output.exitWith(EXIT_CODE.drift);
   else if (format.allLayers === true && plan.layerEdits.length > 0) output.exitWith(EXIT_CODE.drift);
+  else if (format.undoneDeletions === true && hasUndoneDeletion(plan)) output.exitWith(EXIT_CODE.drift);
   else if (format.exitCode === true && plan.rejecting.length > 0) output.exitWith(EXIT_CODE.notAccepted);
 }
 
@@ -92,12 +94,16 @@ export async function syncFolder(job: SyncJob, following: Following, waiting: Om
 const store = (run: Run, plan: FolderPlan, written: Written[]): Promise<boolean> =>
   plan.isAtomic && plan.whole !== null ? runSync(run, plan, plan.whole, written) : runSteps(run, plan, written);
 
-const writtenText = (written: readonly Written[]): string =>
-  printable(
+function writtenText(written: readonly Written[]): string {
+  const first = written[0]?.revision;
+  if (written.length > MAX_LISTED_WRITES && written.every(({ revision }) => revision === first))
+    return `${written.flatMap(({ keys }) => keys).length} keys of ${written.length} namespaces (revision ${first})`;
+  return printable(
     written
       .map(({ namespace, revision, keys }) => `${counted(keys.length, 'key')} of ${namespace} (revision ${revision})`)
       .join(', '),
   );
+}
 
 function progressText(plan: FolderPlan | undefined, written: readonly Written[], isOpen: boolean = false): string {
   const left = [...new Set(plan?.steps.slice(written.length).map(({ namespace }) => namespace))];

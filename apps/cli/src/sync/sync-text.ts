@@ -38,7 +38,9 @@ export function folderMarkdown(plan: FolderPlan, folder: string): string {
       ? 'no instance is running'
       : 'accepted';
   const hidden = new Set(plan.hidden.map(({ namespace, key }) => `${namespace}/${key}`));
-  const kept = keysIn(plan.files, ({ state }) => state === 'kept').filter((key) => !hidden.has(key));
+  const kept = keysIn(plan.files, ({ state, undoesDeletion }) => state === 'kept' || undoesDeletion === true).filter(
+    (key) => !hidden.has(key),
+  );
   const remarks = [
     kept.length > 0 && `and keeps ${counted(kept.length, 'hand edit')}`,
     hidden.size > 0 && `but a later layer hides ${counted(hidden.size, 'hand edit')}`,
@@ -132,7 +134,7 @@ function linesOfEdit(edit: SettingEdit): readonly string[] {
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 
-const listed = (names: readonly string[], limit: number = MAX_NAMED_KEYS, separator: string = ', '): string =>
+export const listed = (names: readonly string[], limit: number = MAX_NAMED_KEYS, separator: string = ', '): string =>
   names.slice(0, limit).join(separator) + (names.length > limit ? ` and ${names.length - limit} more` : '');
 
 const keysIn = (files: readonly ComparedFile[], isWanted: (edit: SettingEdit) => boolean): readonly string[] =>
@@ -154,6 +156,13 @@ const warningLines = ({
       remarks.flatMap(({ code, message }) => (WARNING_NOTES.includes(code) ? message : [])),
     ),
     ...aborts,
+    ...undoneDeletionWarnings(files),
+    ...plan.misspellings
+      .filter(({ isRefused }) => !isRefused)
+      .map(
+        ({ removed, added, service }) =>
+          `${service || 'a service'} falls back for ${removed.path}, and the new key ${added.path} has a similar name; check its spelling`,
+      ),
     ...deliveryWarnings(plan),
     ...plan.layerEdits
       .slice(0, MAX_NAMED_KEYS)
@@ -177,6 +186,19 @@ const warningLines = ({
         `between two writes, ${listed(services)} sees a mix of the old and the new ${path}; to avoid that, move it in one commit and change it in another`,
     ),
   ].map((text) => `warning: ${text}`);
+
+function undoneDeletionWarnings(files: readonly ComparedFile[]): readonly string[] {
+  const all = files.flatMap(({ file, edits }) =>
+    edits.flatMap((edit) =>
+      edit.undoesDeletion
+        ? `${file.namespace}/${edit.key} is stored again, although a sync deleted it; it was ${whoText(edit, false)}`
+        : [],
+    ),
+  );
+  return all.length > MAX_NAMED_KEYS
+    ? [...all.slice(0, MAX_NAMED_KEYS), `${all.length} deleted keys are stored again; --json lists them`]
+    : all;
+}
 
 function vanishedText(
   { fileName, namespace }: ComparedFile['vanished'][number],
@@ -245,6 +267,7 @@ function noteLines({
   const hidden = new Set([...overriding, ...layerEdits.map(({ path }) => path)]);
   const kept = keysIn(files, ({ state, secret }) => state === 'kept' && !secret);
   const extra = keysIn(files, ({ state }) => state === 'extra').filter((key) => !hidden.has(key));
+  const back = keysIn(files, ({ undoesDeletion }) => undoesDeletion === true).filter((key) => !hidden.has(key));
   const vanished = files.flatMap((each) => each.vanished);
   return [
     ...about(ignored, (named) => `not read: ${named}; a file of settings is named as in orders.yaml`),
@@ -279,6 +302,11 @@ function noteLines({
           'to end an override of another layer, delete its key or put it in a file; "plan --exit-code" fails for it only with --all-layers',
         ]),
     ...about(extra, (named) => `stored, but in no file: ${named}`),
+    ...about(
+      back,
+      () =>
+        `"plan --exit-code" fails for an undone deletion only with --undone-deletions. Put the key in its file, or sync with ${overwriteFlag(back)}`,
+    ),
     ...about(kept, () => `to end a hand edit, put its value in the file, or sync with ${overwriteFlag(kept)}`),
     ...about(overriding, () => `to end an override, delete its key, or sync with ${overwriteFlag(overriding)}`),
   ].map((text) => `note: ${text}`);
@@ -319,11 +347,13 @@ function refusalLines(plan: FolderPlan): readonly string[] {
     ...(plan.failsMidway
       ? ['the instances accept the end state, but not a step towards it. Sync this commit without --rollout']
       : []),
-    ...misspellings.map(
-      ({ removed, added, service }) =>
-        `${added.path} looks like a misspelling of ${removed.path}, for which ${service || 'a service'} falls back. ` +
-        `If that is meant, add the comment "latchkey: allow-fallback ${removed.path}" to the file`,
-    ),
+    ...misspellings
+      .filter(({ isRefused }) => isRefused)
+      .map(
+        ({ removed, added, service }) =>
+          `${added.path} looks like a misspelling of ${removed.path}, for which ${service || 'a service'} falls back. ` +
+          `If that is meant, add the comment "latchkey: allow-fallback ${removed.path}" to the file`,
+      ),
     ...emptied.map((name) => `${name} has no settings. To delete those that it had, add --allow-empty`),
   ].map((text) => `refused: ${text}`);
 }

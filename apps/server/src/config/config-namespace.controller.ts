@@ -20,6 +20,7 @@ import {
   ConfigPurgeBody,
   ConfigRetentionBody,
   ConfigSchemaBody,
+  ConfigUndoBody,
   NamespaceRollbackBody,
 } from './config-namespace.dto.js';
 import { CHANGE_ERRORS, ROLLOUT_ERRORS } from './config.controller.js';
@@ -117,6 +118,22 @@ export class ConfigNamespaceController {
   ): Promise<Json<'Diff'>> {
     const request = { ...options, namespace, toRevision };
     return diffBody(await requests.execute('configRollback', request, { idempotencyKey }));
+  }
+
+  @Post('-/undo')
+  @ApiRoute({
+    id: 'undoChange',
+    summary: 'Revert one change, unless its settings have changed since',
+    response: 'Diff',
+    errors: ['NOT_FOUND', 'COMPACTED', 'REVISION_MISMATCH', ...CHANGE_ERRORS],
+  })
+  async undo(
+    @Requests() requests: ApiRequests,
+    @NamespaceParam() namespace: string,
+    @JsonBody() { revision, ...options }: ConfigUndoBody,
+    @IdempotencyKey() idempotencyKey?: string,
+  ): Promise<Json<'Diff'>> {
+    return diffBody(await requests.execute('configUndo', { ...options, namespace, revision }, { idempotencyKey }));
   }
 
   @Post('-/import')

@@ -46,6 +46,12 @@ export class NamespaceRollbackBody extends GuardedChange {
   @OptionalField() @IsPositiveInteger(TIMEOUT) timeoutMs?: number;
 }
 
+export class ConfigUndoBody extends GuardedChange {
+  @IsPositiveInteger('The revision of the change.') revision!: number;
+  @OptionalField() @IsFlag('Undoes all namespaces and steps of its sync. Keys are then `namespace/key`.') all?: boolean;
+  @OptionalField() @IsFlag(DRY_RUN) dryRun?: boolean;
+}
+
 export class ConfigImportBody extends GuardedChange {
   @OptionalField() @IsText() content?: string;
   @OptionalField() @IsBase64Text('In place of `content`, for a file in any encoding.') contentBase64?: string;

@@ -40,7 +40,7 @@ export type HandEdit<Value> = {
    * - `conflict`: the file has changed it too, or its base is unknown.
    * - `overwritten`: the request takes the file's value.
    * - `dropped`: a person has deleted it, and now the file drops it too.
-   * - `extra`: no file has had this key. Its values are left out.
+   * - `extra`: the key is in no file, and has no base. Its values are left out.
    */
   readonly state: 'kept' | 'conflict' | 'overwritten' | 'dropped' | 'extra';
   readonly file: Value | null;
@@ -51,6 +51,8 @@ export type HandEdit<Value> = {
   readonly isBaseKnown: boolean;
   /** The key has a base, whose value a purge has erased. */
   readonly isBaseErased?: true;
+  /** An `extra` key whose history shows that a sync has deleted it. Absent before 0.7. */
+  readonly undoesDeletion?: true;
   /** Another source owns the key, and has another value for it, or a hand edit. Empty for the unnamed source. */
   readonly source?: string;
   readonly author: string;
@@ -89,6 +91,11 @@ type SyncRequest = SyncFile &
     readonly adopt?: boolean;
     /** Changes nothing unless `syncRevision` is still this. */
     readonly ifSyncRevision?: number;
+    /**
+     * Joins the writes of one sync for an undo: a random id of the sync, the number of its earlier writes, and the namespace of the next
+     * one. Needs cluster version 9.
+     */
+    readonly step?: { readonly run: string; readonly index: number; readonly next?: string };
     readonly rollout?: RolloutPlan;
   };
 
@@ -160,6 +167,8 @@ type FolderPlanResult = {
   readonly basis: PlanBasis;
   /** The cluster version is 8 or later. */
   readonly hasRecords: boolean;
+  /** `configSync` takes `step`. Absent before 0.7. */
+  readonly recordsSteps?: boolean;
   /** `configFolderSync` can store these changes. */
   readonly isAtomic: boolean;
   /** With `check`, if the changes are atomic and no file has an error. */
@@ -241,6 +250,13 @@ export const SYNC_OPERATIONS = {
       if (value === true && (dryRun === true || rollout !== undefined)) refuse(field, 'allows no dry run or roll-out');
     }),
     ifSyncRevision: optional(checkCount),
+    step: optional((value, field) => {
+      const step = checkObject(value, field);
+      checkNoOthers(step, new Set(['run', 'index', 'next']), `${field}.`);
+      checkText(step['run'], `${field}.run`, DIGEST_BYTES);
+      checkCount(step['index'], `${field}.index`);
+      if (step['next'] !== undefined) checkNamespace(step['next'], `${field}.next`);
+    }),
     dryRun: REVIEW.dryRun,
     check: REVIEW.check,
     timeoutMs: REVIEW.timeoutMs,

@@ -141,7 +141,7 @@ type UndoRequest = InNamespace &
   ReviewOptions &
   ChangeContext & {
     readonly key?: string;
-    /** Undoes it in every namespace, and gives each key as `namespace/key`. Needs cluster version 9. */
+    /** Undoes it in every namespace and every step of its sync, and gives each key as `namespace/key`. Needs cluster version 9. */
     readonly all?: boolean;
     /** Of the change. A dry run may omit it, to find the last one. */
     readonly revision?: number;

@@ -189,7 +189,8 @@ function limited<Name extends OperationName>(work: Work<Name>): RunHandler<Name>
 function withSources<Name extends keyof typeof SYNC_OPERATIONS>(work: Work<Name>): RunHandler<Name>['run'] {
   const run = limited<Name>(work);
   return async (parts, request, call) => {
-    const { source, takeOver }: SyncContext = request;
+    const { source, takeOver, step }: SyncContext & { readonly step?: unknown } = request;
+    if (step !== undefined) await parts.requireUpgrade("a record of a sync's steps", BEHAVIOURS.syncSteps);
     // A raise that is about to happen would come between the comparison and the write.
     if (
       (source ?? takeOver) !== undefined ||

@@ -65,7 +65,8 @@ export async function tourNamespaces(api: CheckedApi): Promise<void> {
   await api.ok('importNamespace', { namespace, body: { content: 'a: 5\nd: 6', format: 'yaml', prune: true } });
   await api.ok('exportNamespace', { namespace, format: 'toml' });
   await api.ok('diffNamespace', { namespace, from: revision });
-  await api.ok('rollBackNamespace', { namespace, body: { revision, dryRun: false } });
+  const back = await api.ok('rollBackNamespace', { namespace, body: { revision, dryRun: false } });
+  await api.ok('undoChange', { namespace, body: { revision: back['revision'], all: true, dryRun: true } });
   await api.ok('setSchema', { namespace, body: { prefix: 'a', schema: { type: 'integer' } } });
   await api.fails('SCHEMA_VIOLATION', 'setSetting', { namespace, key: 'a', body: { value: 'text' } });
   await api.ok('listSchemas', { namespace });

@@ -66,6 +66,7 @@ export function configWriteRules({ name: namespace, revision, fencingToken }: Sc
       binary({ op: 'configSync', namespace, ...SYNCED }),
       binary({ op: 'configFolderSync', files: [{ namespace, ...SYNCED }], basis: { changes: '', scene: '' } }),
       binary({ op: 'configUndo', namespace, revision }),
+      http(`POST ${base}/-/undo`, { revision }),
       http(`POST ${base}/rollback`, { revision }),
       http(`POST ${base}/{x}/rollback`, { revision }),
       http(`POST ${base}/{absent}/rollback`, { revision }),

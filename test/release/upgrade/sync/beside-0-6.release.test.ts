@@ -23,6 +23,18 @@ it('a sync and one of 0.6 wait for each other, on a node of 0.6', async () => {
   }
 }, 120_000);
 
+it('0.6 opens the store of a held cluster after a sync in steps', async () => {
+  await using cluster = await prepareNode();
+  const pipeline = new Pipeline(cluster, RELEASE_0_6);
+  for (const [at, build] of (['old', 'held', 'old'] as const).entries()) {
+    await runAs(cluster, build, RELEASE_0_6);
+    pipeline.commit({ 'base.yaml': `a: ${at}`, 'orders.yaml': `b: ${at}` });
+    expect(await pipeline.syncs('new', 0, '--rollout', '100%')).toContain(
+      at === 0 ? '+ b = 0' : `b = ${at - 1} -> ${at}`,
+    );
+  }
+}, 120_000);
+
 it('what a cluster of 0.6 cannot do fails whole, and works after the upgrade', async () => {
   await using cluster = await prepareNode();
   const pipeline = new Pipeline(cluster, RELEASE_0_6);

@@ -34,7 +34,7 @@ export function addFileCommands(config: Command, output: Output): void {
 
 const NAMESPACE_HELP = 'with a key prefix (payments/limits/), the file may have only keys under it';
 const FILE_HELP = 'a path, or - for standard input';
-const FOLDER_FLAGS = ['overwrite', 'allowEmpty', 'source', 'takeOver', 'rollout', 'allLayers'];
+const FOLDER_FLAGS = ['overwrite', 'allowEmpty', 'source', 'takeOver', 'rollout', 'allLayers', 'undoneDeletions'];
 const FILE_FLAGS = ['format', 'documents', 'depth', 'secret', 'prune', 'strict'];
 
 const withFileFlags = (command: Command): Command =>
@@ -69,7 +69,8 @@ function addPlan(parent: Command, output: Output): void {
     .addOption(instanceTimeoutOption());
   withFolderFlags(plan.optionsGroup('For a folder:'))
     .option('--rollout <stages>', 'also check each step of a sync with these stages', parseStages)
-    .option('--all-layers', 'with --exit-code, also count a hand edit that overrides a layer across folders');
+    .option('--all-layers', 'with --exit-code, also count a hand edit that overrides a layer across folders')
+    .option('--undone-deletions', 'with --exit-code, also count a key that is back after a sync deleted it');
   withFileFlags(plan.optionsGroup('For one file:'))
     .option('--strict', 'exit with 10 if there is a warning')
     .action(async (path: string, fileName: string | undefined, given: PlanFlags, command: Command) => {

@@ -28,6 +28,7 @@ export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'in
   readonly takeOver?: true | string;
   readonly allowEmpty?: true;
   readonly allLayers?: true;
+  readonly undoneDeletions?: true;
   readonly author?: string;
   readonly comment?: string;
 };
@@ -75,6 +76,7 @@ export async function planOfFolder(
   output: Output,
 ): Promise<void> {
   if (flags.allLayers && format.exitCode !== true) throw usageError('--all-layers needs --exit-code');
+  if (flags.undoneDeletions && format.exitCode !== true) throw usageError('--undone-deletions needs --exit-code');
   try {
     // A plan sends no stages, so the SDK does not check them.
     checkPlan({ stages: flags.rollout ?? [] }, 'rollout', {});
@@ -83,7 +85,12 @@ export async function planOfFolder(
   }
   const jobOf = jobsOf(await readSettingsFolder(path, output), flags);
   await withClient(options, (latchkey) =>
-    showFolderPlan(jobOf(latchkey), path, { ...format, allLayers: flags.allLayers === true }, output),
+    showFolderPlan(
+      jobOf(latchkey),
+      path,
+      { ...format, allLayers: flags.allLayers === true, undoneDeletions: flags.undoneDeletions === true },
+      output,
+    ),
   );
 }
 

@@ -20,7 +20,7 @@ export function addUndoCommand(parent: Command, output: Output): void {
     .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
     .option('--revision <revision>', 'revert this change, unless its keys have changed since', parseRevision)
     .addOption(
-      new Option('--all', 'revert it in every namespace that it changed, as one revision').conflicts([
+      new Option('--all', 'revert it in all namespaces and steps of its sync, or finish an undo').conflicts([
         'ifAccepted',
         'check',
         'rollout',

@@ -1,5 +1,7 @@
 // Writes a folder file by file: for roll-outs, a change above the limit, and a cluster at version 7.
+import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { RequestOf } from '@latchkey/contracts';
 import { CliError } from '../../cli-error.js';
 import { followRollout } from '../../commands/rollouts/follow-rollout.js';
 import { phaseText } from '../../commands/rollouts/rollout-text.js';
@@ -21,13 +23,20 @@ export async function runSteps(run: Run, plan: FolderPlan, written: Written[]): 
   // First, so that the bases are right even if a step fails.
   for (const planned of plan.files) files.push(await adopt(run.job, planned));
   const syncRevisions = new Map(files.map(({ file, syncRevision }) => [file.namespace, syncRevision]));
-  for (const step of plan.steps) {
+  const id = randomUUID();
+  for (const [at, step] of plan.steps.entries()) {
     const { namespace } = step;
     if (run.following.interrupt.signal.aborted) return false;
     const edits = new EditsMeanwhile(run.job.latchkey, plan, step, written);
     await refuseHidden(edits);
     await refuseHiddenOnNode(run.job, plan, step);
-    const revision = await write(run, fileOf(files, step), step, syncRevisions.get(namespace) ?? 0);
+    const next = plan.steps[at + 1];
+    const revision = await write(run, fileOf(files, step), step, {
+      ifSyncRevision: syncRevisions.get(namespace) ?? 0,
+      ...(plan.recordsSteps === true && {
+        step: { run: id, index: written.length, ...(next && { next: next.namespace }) },
+      }),
+    });
     if (revision === null) return false;
     if (revision === 0) continue;
     syncRevisions.set(namespace, revision);
@@ -70,7 +79,7 @@ async function write(
   { job, following }: Run,
   planned: ComparedFile,
   step: CheckedStep,
-  ifSyncRevision: number,
+  position: Pick<RequestOf<'configSync'>, 'ifSyncRevision' | 'step'>,
 ): Promise<number | null> {
   // Canaries would try nothing.
   const hasNoEffect = step.verdicts.every(({ verdict }) => verdict === 'unaffected');
@@ -86,11 +95,12 @@ async function write(
     ...keysOf(step),
     // Not a hand edit that has come since the plan.
     overwrite: [...planned.edits.flatMap(({ key, state }) => (state === 'overwritten' ? key : [])), ...reordered],
-    ifSyncRevision,
+    ...position,
     rollout: { ...stages, ifRunning: true },
   });
   const { rollout = null } = result;
-  if (rollout === null && (result.syncRevision !== ifSyncRevision || hasConflict(result))) throw overtaken(planned);
+  if (rollout === null && (result.syncRevision !== position.ifSyncRevision || hasConflict(result)))
+    throw overtaken(planned);
   if (rollout === null) return 0;
   const status = await followRollout(rollout, { ...following, hidesWarnings: true });
   if (status === null) return null;

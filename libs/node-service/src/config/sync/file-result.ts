@@ -10,7 +10,7 @@ import {
   type WireDifference,
 } from '@latchkey/contracts';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
-import { key as toKey, prefixRange, type StateReader } from '@latchkey/state-machine';
+import { isSyncComment, key as toKey, prefixRange, type StateReader } from '@latchkey/state-machine';
 import type { RunCall } from '../../requests/handler.js';
 import { unmarkedSides } from '../../secrets/marked-change.js';
 import { maskedChanges } from '../../secrets/masked-changes.js';
@@ -182,6 +182,11 @@ export function lastEditOf(
   return { author: textOfBytes(author), comment: textOfBytes(comment), updatedAtMs };
 }
 
+/** A claim ends with its key, so only the history has this. */
+const wasDeletedBySync = ({ configHistory }: StateReader, namespace: string, key: string): boolean =>
+  configHistory.versions(toKey(settingKey(namespace, key))).findLast(({ comment }) => isSyncComment(comment))?.value ===
+  null;
+
 /** Adds who made each edit, and masks its values as a diff would. */
 function* describedEdits(
   parts: ConfigParts,
@@ -208,6 +213,7 @@ function* describedEdits(
       file,
       base: toBase[index]?.after ?? null,
       ...lastEditOf(parts.reader, namespace, edit.key),
+      ...(edit.state === 'extra' && wasDeletedBySync(parts.reader, namespace, edit.key) && { undoesDeletion: true }),
     });
     yield;
   }

@@ -7,7 +7,7 @@ import {
   type WireDifference,
 } from '@latchkey/contracts';
 import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
-import { needsOfCommand, prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { BEHAVIOURS, needsOfCommand, prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { throwIfDenied } from '../../auth/denials.js';
 import type { RunCall } from '../../requests/handler.js';
 import { askJointly } from '../../rollouts/joint-plan.js';
@@ -77,6 +77,7 @@ export async function planFolder(parts: ConfigParts, request: PlanRequest, call:
     overrides,
     basis,
     hasRecords: hasRecords(parts.reader),
+    recordsSteps: parts.reader.clusterVersion >= BEHAVIOURS.syncSteps,
     isAtomic,
     answers,
   };

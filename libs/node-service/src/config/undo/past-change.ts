@@ -102,7 +102,7 @@ export function targetOf(
   return target;
 }
 
-const notKept = ({ compactRevision }: StateReader, message: string): WireError =>
+export const notKept = ({ compactRevision }: StateReader, message: string): WireError =>
   wireError('COMPACTED', message, { compactRevision });
 
 export const hasChangedSince = (reader: StateReader, { version, ifRevision }: Step): boolean =>

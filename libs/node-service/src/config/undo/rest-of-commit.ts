@@ -1,17 +1,18 @@
 // Names what stays of a commit of several files when one namespace goes back. These are notes, so a strict write still passes.
 import { warned, type ConfigDiffResult, type ConfigNote, type RequestOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { key as toKey, prefixRange, type StateReader, type SyncRecord } from '@latchkey/state-machine';
+import { isSyncComment, key as toKey, prefixRange, type StateReader, type SyncRecord } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { keysWithHistory } from '../../kv/pages.js';
 import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
 import { settingKey } from '../config-command.js';
 import { lastStep } from './past-change.js';
+import { mayHaveForgotten, resumedAt, syncRuns, type SyncRun } from './sync-steps.js';
 
 const MAX_NAMED = 20;
 const MAX_NOTES = 10;
 
-const noteOf = (message: string): ConfigNote => ({ code: 'PART_OF_COMMIT', keys: [], message });
+export const noteOf = (message: string): ConfigNote => ({ code: 'PART_OF_COMMIT', keys: [], message });
 
 /** @param revisions the changes that are taken back in this namespace */
 export function* restOfCommits(
@@ -22,11 +23,17 @@ export function* restOfCommits(
 ): Steps<readonly ConfigNote[]> {
   const own = settingKey(namespace);
   if (revisions.size === 0 || !reader.syncRecords.has(own)) return [];
+  const runs = yield* syncRuns(reader);
+  /** For each revision of those commits, the first of the same commit that is taken back. */
+  const commits = new Map<number, number>();
+  for (const revision of [...revisions].sort((one, other) => other - one))
+    for (const step of runs.get(revision) ?? [{ revision }]) commits.set(step.revision, revision);
   const staying = new Map<number, Set<string>>();
-  for (const prefix of [...reader.syncRecords.keys()].filter((each) => each !== own).sort())
+  for (const prefix of [...reader.syncRecords.keys()].sort())
     for (const key of keysWithHistory(reader, prefix)) {
       const revision = lastStep(reader.configHistory.versions(key), Infinity)?.version.modRevision ?? 0;
-      if (revisions.has(revision)) staying.set(revision, (staying.get(revision) ?? new Set<string>()).add(prefix));
+      const commit = prefix === own && revisions.has(revision) ? undefined : commits.get(revision);
+      if (commit !== undefined) staying.set(commit, (staying.get(commit) ?? new Set<string>()).add(prefix));
       yield 2;
     }
   const first = [...revisions].reduce((one, other) => Math.min(one, other));
@@ -34,19 +41,19 @@ export function* restOfCommits(
   const adviceFor = (revision: number): string =>
     revision === first
       ? `To undo all of it: latchkey config undo ${namespace} --revision ${revision} --all`
-      : `To take each back as far: latchkey config rollback <namespace> --to ${first - 1}`;
+      : `To take each back as far: latchkey config rollback <namespace> --to ${(runs.get(first)?.[0]?.revision ?? first) - 1}`;
   const notes = [...staying]
     .sort(([one], [other]) => other - one)
     .slice(0, MAX_NOTES)
     .map(([revision, prefixes]) =>
       noteOf(
-        `revision ${revision} also changed ${named([...prefixes], may)}, and that part stays. ${adviceFor(revision)}`,
+        `${runs.has(revision) ? 'the sync of ' : ''}revision ${revision} also changed ${named([...prefixes], may, runs.get(revision))}, and that part stays. ${adviceFor(revision)}`,
       ),
     );
-  const { revision: lastSync = 0 } = reader.syncRecords.get(own)?.head ?? {};
-  return revisions.has(lastSync) && !staying.has(lastSync)
-    ? [...notes, ...(yield* otherSteps(reader, namespace, lastSync, may))]
-    : notes;
+  return [
+    ...notes,
+    ...(yield* unjoinedSteps(reader, { namespace, revision: first, isJoint: staying.has(first) }, may)),
+  ];
 }
 
 /** Adds those notes to the result of a rollback. */
@@ -66,31 +73,48 @@ export function* withRestOfCommits(
   return { ...result, ...warned([], [...(result.notes ?? []), ...rest]) };
 }
 
-/** A sync with stages stores each file at its own revision, and no record joins them. So this names the source's other files. */
-export function* otherSteps(
-  reader: StateReader,
-  namespace: string,
-  revision: number,
-  may: Guard['may'],
-): Steps<readonly ConfigNote[]> {
+/** `isJoint`: it has changed several namespaces. */
+type Change = { readonly namespace: string; readonly revision: number; readonly isJoint: boolean };
+
+/** Notes on what may be of the same commit, although no record says so. An undo of all leaves it. */
+export function* unjoinedSteps(reader: StateReader, change: Change, may: Guard['may']): Steps<readonly ConfigNote[]> {
+  const { revision, isJoint } = change;
+  const runs = yield* syncRuns(reader);
+  const own = runs.get(revision);
+  const advice = 'If that was the same commit, undo it too, with its --revision and --all';
+  const messages: string[] = [];
+  for (const run of new Set(runs.values())) {
+    const resumed = yield* resumedAt(reader, run);
+    if (resumed === Infinity) continue;
+    if (run === own)
+      messages.push(
+        `this sync stopped before ${named([run.at(-1)?.next ?? ''], may)}, which another wrote at revision ${resumed}. ${advice}`,
+      );
+    else if (resumed === revision || own?.some((step) => step.revision === resumed) === true)
+      messages.push(`an earlier sync stopped after it wrote ${stepsText(run, may)}. ${advice}`);
+  }
+  if (own === undefined && !isJoint && (yield* mayBeStep(reader, change)))
+    messages.push(
+      `if revision ${revision} is from a sync with --rollout, the cluster has no record of the other steps. Revert the commit, or undo each revision that the sync's output lists`,
+    );
+  return messages.slice(0, MAX_NOTES).map(noteOf);
+}
+
+/** Latchkey 0.6 records no steps, so this goes by the roll-out, while that is still listed. */
+function* mayBeStep(reader: StateReader, { namespace, revision }: Change): Steps<boolean> {
   const { syncRecords, rollouts } = reader;
-  const own = syncRecords.get(settingKey(namespace));
+  const prefix = settingKey(namespace);
+  const own = syncRecords.get(prefix);
+  if (mayHaveForgotten(reader, prefix, revision)) return true;
   const rollout = [...rollouts.all.values()].find((each) => each.revision === revision);
-  if (own?.head.revision !== revision || rollout?.plan.stages.length === 0) return [];
-  const [sources, others] = [yield* sourcesOf(own), new Map<string, number>()];
-  for (const [prefix, record] of syncRecords)
-    if (record.head.revision !== revision && (yield* sourcesOf(record)).some((each) => sources.includes(each)))
-      others.set(prefix, record.head.revision);
-  const distance = (prefix: string): number => Math.abs((others.get(prefix) ?? 0) - revision);
-  const nearest = [...others.keys()].sort((one, other) => distance(one) - distance(other));
-  const list = named(nearest, may, (prefix) => ` (last synced at revision ${others.get(prefix)})`);
-  return others.size === 0
-    ? []
-    : [
-        noteOf(
-          `a sync with --rollout stores each file at its own revision, so the commit of revision ${revision} may also have changed ${list}. To take back all of it, revert the commit, or undo only the namespaces that its sync has listed`,
-        ),
-      ];
+  const isPossible = rollout
+    ? rollout.plan.stages.length > 0 && isSyncComment(rollout.comment)
+    : own?.head.revision === revision;
+  if (own === undefined || !isPossible) return false;
+  const sources = yield* sourcesOf(own);
+  for (const [other, record] of syncRecords)
+    if (other !== prefix && (yield* sourcesOf(record)).some((each) => sources.includes(each))) return true;
+  return false;
 }
 
 function* sourcesOf({ claims }: SyncRecord): Steps<readonly string[]> {
@@ -102,10 +126,15 @@ function* sourcesOf({ claims }: SyncRecord): Steps<readonly string[]> {
   return [...sources];
 }
 
-function named(prefixes: readonly string[], may: Guard['may'], detailOf?: (prefix: string) => string): string {
+export const stepsText = (run: SyncRun, may: Guard['may']): string =>
+  named([...new Set(run.map(({ prefix }) => prefix))], may, run);
+
+function named(prefixes: readonly string[], may: Guard['may'], run?: SyncRun): string {
+  const detailOf = (prefix: string): string =>
+    run ? ` (revision ${run.flatMap((step) => (step.prefix === prefix ? step.revision : [])).join(' and ')})` : '';
   const readable = prefixes.filter((prefix) => may({ permission: 'read', range: prefixRange(prefix) }));
   return [
-    ...readable.slice(0, MAX_NAMED).map((prefix) => namespaceOfPrefix(prefix) + (detailOf?.(prefix) ?? '')),
+    ...readable.slice(0, MAX_NAMED).map((prefix) => namespaceOfPrefix(prefix) + detailOf(prefix)),
     ...(readable.length > MAX_NAMED ? [`${readable.length - MAX_NAMED} more`] : []),
     ...(readable.length < prefixes.length ? ['settings that this token may not read'] : []),
   ].join(', ');

@@ -1,5 +1,14 @@
 import { createHash } from 'node:crypto';
-import { warned, type ConfigWarning, type RequestOf, type ResultOf, type WireDifference } from '@latchkey/contracts';
+import {
+  MAX_CHANGE_BYTES,
+  MAX_CHANGE_KEYS,
+  warned,
+  type ConfigNote,
+  type ConfigWarning,
+  type RequestOf,
+  type ResultOf,
+  type WireDifference,
+} from '@latchkey/contracts';
 import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
 import { CONFIG_PREFIX, prefixRange, type ConfigChangeCommand, type StateReader } from '@latchkey/state-machine';
 import { throwIfDenied } from '../../auth/denials.js';
@@ -9,23 +18,26 @@ import { maskedChanges } from '../../secrets/masked-changes.js';
 import { settingPath } from '../../secrets/secret-sealer.js';
 import { checkSize } from '../../secrets/secret-writes.js';
 import { bytesOfText } from '../../wire/key-text.js';
-import { WireError } from '../../wire/wire-error.js';
+import { wireError, WireError } from '../../wire/wire-error.js';
 import { changeCommandOf, settingKey } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
 import { commandOf } from '../planner/planned-change.js';
 import { Review } from '../planner/review.js';
 import { withinNamespace } from '../schema-checker.js';
 import { changesAt, differences, snapshotAt } from '../snapshots.js';
+import { despiteUndos, meantChange, undoComment } from './earlier-undos.js';
 import {
   hasChangedSince,
   lastStep,
+  notKept,
   overtaken,
   recordedChange,
   stepsOfChange,
   targetOf,
   type Step,
 } from './past-change.js';
-import { otherSteps } from './rest-of-commit.js';
+import { noteOf, stepsText, unjoinedSteps } from './rest-of-commit.js';
+import { lacksSteps, syncRuns, type SyncRun } from './sync-steps.js';
 
 type Request = RequestOf<'configUndo'>;
 
@@ -40,30 +52,41 @@ type Part = {
   readonly review: Review;
 };
 
-/** Restores what one change replaced in all of its namespaces, under one revision. @throws WireError */
+/** Restores what one change replaced in all of its namespaces and steps, under one revision. @throws WireError */
 export async function undoAll(parts: ConfigParts, request: Request, call: RunCall): Promise<ResultOf<'configUndo'>> {
   const { reader } = parts;
   const scheduler = schedulerOf(parts.clock);
-  const undone = recordedChange(reader, request, await scheduler.run(stepsOfChange(reader, request)));
+  const last = await scheduler.run(stepsOfChange(reader, request));
+  const undone = recordedChange(
+    reader,
+    request,
+    request.revision === undefined ? await scheduler.run(meantChange(reader, last)) : last,
+  );
+  const run = (await scheduler.run(syncRuns(reader))).get(undone.revision) ?? [];
   const all: Part[] = [];
-  for (const [namespace, steps] of await scheduler.run(stepsByNamespace(reader, undone.revision)))
+  for (const [namespace, steps] of await scheduler.run(stepsByNamespace(reader, undone.revision, run, call)))
     all.push(await partOf(parts, { namespace, dryRun: request.dryRun === true }, steps, call));
   const command = {
-    ...changeCommandOf({ comment: `undo of revision ${undone.revision}`, ...request, changes: [] }),
+    ...changeCommandOf({ comment: undoComment(undone.revision), ...request, changes: [] }),
     prefix: CONFIG_PREFIX,
     writes: all.flatMap(({ writes }) => writes),
     requestHash: createHash('sha256').update(JSON.stringify(request)).digest('hex'),
   };
+  if (run.length > 1) checkSizeOfRun(command, run, call);
   checkSize(command);
   const changedSince = (): Step | undefined =>
     all.flatMap(({ open }) => open).find((step) => hasChangedSince(reader, step));
-  const notes =
-    all.length > 1 ? [] : await scheduler.run(otherSteps(reader, request.namespace, undone.revision, call.guard.may));
+  const change = { namespace: request.namespace, revision: undone.revision, isJoint: all.length > 1 };
+  const unjoined = await scheduler.run(unjoinedSteps(reader, change, call.guard.may));
+  const notes = (): readonly ConfigNote[] =>
+    all.some(({ changes }) => changes.length > 0)
+      ? unjoined
+      : [noteOf(`revision ${undone.revision} is undone already. To revert an undo, give its --revision`), ...unjoined];
   const { revision } = reader;
   if (request.dryRun === true) {
     if (changedSince() !== undefined) throw overtaken(undone, changedSince(), settingPath);
     await parts.proposer.rehearse(command);
-    return { revision, ...(await scheduler.run(described(parts, all, 'foreseen'))), ...warned([], notes), undone };
+    return { revision, ...(await scheduler.run(described(parts, all, 'foreseen'))), ...warned([], notes()), undone };
   }
   const outcome = await untilUndisturbed(() => commit(parts, command, call.origin)).catch((error: unknown) => {
     const isOvertaken = error instanceof WireError && error.body.code === 'REVISION_MISMATCH';
@@ -76,17 +99,42 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
   return {
     revision: outcome.revision,
     ...(await scheduler.run(described(parts, all, 'stored'))),
-    ...warned([], notes),
+    ...warned([], notes()),
     undone,
   };
 }
 
-function* stepsByNamespace(reader: StateReader, revision: number): Steps<ReadonlyMap<string, readonly Step[]>> {
+function checkSizeOfRun({ prefix, writes }: ConfigChangeCommand, run: SyncRun, { guard }: RunCall): void {
+  const byteCount = writes.reduce(
+    (sum, { name, value }) => sum + prefix.length + name.length + (value?.length ?? 0),
+    0,
+  );
+  if (writes.length <= MAX_CHANGE_KEYS && byteCount <= MAX_CHANGE_BYTES) return;
+  throw wireError(
+    'TOO_LARGE',
+    `one change holds at most ${MAX_CHANGE_KEYS} keys and ${MAX_CHANGE_BYTES} bytes; nothing was undone. Undo each step with --revision, the newest first: ${stepsText(run, guard.may)}`,
+  );
+}
+
+/** @throws WireError if a step of the sync is no longer known */
+function* stepsByNamespace(
+  reader: StateReader,
+  revision: number,
+  run: SyncRun,
+  { guard }: RunCall,
+): Steps<ReadonlyMap<string, readonly Step[]>> {
+  const advice = 'nothing was undone. Revert the commit, or undo single namespaces';
+  if (lacksSteps(reader, run)) throw notKept(reader, `not all steps of that sync are still recorded; ${advice}`);
+  const cut = run.filter((step) => step.revision <= reader.configHistory.retentionOf(step.prefix).sinceRevision);
+  if (cut.length > 0) throw notKept(reader, `the history of ${stepsText(cut, guard.may)} was cut; ${advice}`);
+  const revisions = new Set([revision, ...run.map((step) => step.revision)]);
   const found = new Map<string, Step[]>();
   for (const key of keysWithHistory(reader, CONFIG_PREFIX)) {
-    yield 2;
-    const step = lastStep(reader.configHistory.versions(key), revision);
-    if (step?.version.modRevision !== revision) continue;
+    yield 4;
+    const versions = reader.configHistory.versions(key);
+    const own = lastStep(versions, versions.find(({ modRevision }) => revisions.has(modRevision))?.modRevision ?? 0);
+    if (own === null || !revisions.has(own.version.modRevision)) continue;
+    const step = despiteUndos(reader, own);
     const [namespace = '', name] = settingPath(key).split('/');
     // A transaction can write a key that is in no namespace.
     if (name === undefined) continue;

@@ -5,6 +5,7 @@ import { WireError } from '../../wire/wire-error.js';
 import type { ConfigParts } from '../config-parts.js';
 import { applyPlan } from '../planner/planned-change.js';
 import { withinNamespace } from '../schema-checker.js';
+import { undoComment } from './earlier-undos.js';
 import { hasChangedSince, overtaken, recordedChange, stepsOfChange, targetOf, type Step } from './past-change.js';
 import { restOfCommits } from './rest-of-commit.js';
 
@@ -28,7 +29,7 @@ export async function undoChange(
   try {
     const planned = {
       ...request,
-      comment: request.comment ?? `undo of revision ${undone.revision}`,
+      comment: request.comment ?? undoComment(undone.revision),
       keys: [...ifRevisions.keys()],
     };
     const plan = {

@@ -3,6 +3,8 @@ import type { RequestOf, ResultOf } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
 import type { ChangeCommand } from '@latchkey/state-machine';
 import type { RunCall } from '../../../requests/handler.js';
+import { bytesOfText } from '../../../wire/key-text.js';
+import { settingKey } from '../../config-command.js';
 import { untilUndisturbed, type ConfigParts } from '../../config-parts.js';
 import { applyPlan } from '../../planner/planned-change.js';
 import type { Snapshot } from '../../snapshots.js';
@@ -36,7 +38,7 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
       if ((attemptCount += 1) > 1 || compared.revision !== parts.reader.revision) compared = await compared.again();
       return isOutdated() || (!dryRun && hasConflict(compared)) ? stored : withChanges(stored, compared, request);
     },
-    toProposal: (command) => withClaims(parts, compared, command),
+    toProposal: (command) => withClaims(parts, compared, command, request),
     // An unchanged key must not abort a person's roll-out.
     names: () => false,
     mayHoldSecrets: compared.parsed.hidesValues,
@@ -60,11 +62,19 @@ function recorded(parts: ConfigParts, first: Compared, call: RunCall): Promise<C
   });
 }
 
-async function withClaims(parts: ConfigParts, compared: Compared, command: ChangeCommand): Promise<ChangeCommand> {
+async function withClaims(
+  parts: ConfigParts,
+  compared: Compared,
+  command: ChangeCommand,
+  { step }: Request,
+): Promise<ChangeCommand> {
   const { writes } = command;
   if (!hasRecords(parts.reader) || writes.length === 0) return command;
   const commit = await schedulerOf(parts.clock).run(commitOf([{ compared, writes, marks: [] }]));
-  return { ...commit, rollout: 'plan' in command ? command.plan : null };
+  const rollout = 'plan' in command ? command.plan : null;
+  if (step === undefined) return { ...commit, rollout };
+  const next = step.next === undefined ? '' : settingKey(step.next);
+  return { ...commit, rollout, type: 'syncStep', step: { run: bytesOfText(step.run), index: step.index, next } };
 }
 
 function withChanges(stored: Snapshot, { changes }: Compared, { onlyKeys }: Request): Snapshot {

@@ -1,0 +1,62 @@
+// An undo of all continues the undos before it. Reverting one would bring the bad commit back.
+import type { Steps } from '@latchkey/scheduler';
+import { isSyncComment, type StateReader } from '@latchkey/state-machine';
+import { wireError } from '../../wire/wire-error.js';
+import { isSame } from '../sync/json-values.js';
+import { lastStep, type Step } from './past-change.js';
+
+export const undoComment = (revision: number): string => `undo of revision ${revision}`;
+
+/** The change that this undo, or this series of undos, began with. Any other change is its own origin. */
+function originOf(reader: StateReader, step: Step): Step {
+  let origin = step;
+  while (/^undo of revision \d+$/.test(origin.version.comment)) {
+    const previous = stepBefore(reader, origin);
+    if (previous === null) break;
+    origin = previous;
+  }
+  return origin;
+}
+
+const stepBefore = ({ configHistory }: StateReader, { version }: Step): Step | null =>
+  lastStep(configHistory.versions(version.key), version.modRevision - 1);
+
+/**
+ * The change to undo when the caller names no revision.
+ * @param last the steps of the last change
+ * @throws WireError if that may be a sync's undo under another comment, which only the caller knows
+ */
+export function* meantChange(reader: StateReader, last: readonly Step[]): Steps<readonly Step[]> {
+  const origins: Step[] = [];
+  for (const step of last) {
+    const origin = originOf(reader, step);
+    const synced = origin === step ? syncTakenBack(reader, step) : undefined;
+    const { modRevision } = step.version;
+    if (synced !== undefined)
+      throw wireError(
+        'REVISION_MISMATCH',
+        `revision ${modRevision} restored a value from before the sync of revision ${synced}; nothing was undone. To undo the rest of that sync, add --revision ${synced}. To bring its value back, add --revision ${modRevision}`,
+      );
+    origins.push(origin);
+    yield 8;
+  }
+  return origins;
+}
+
+/** The revision of the sync whose value this step has replaced with an earlier one. */
+function syncTakenBack(reader: StateReader, step: Step): number | undefined {
+  const { key, value, comment, modRevision } = step.version;
+  const previous = stepBefore(reader, step)?.version;
+  if (previous === undefined || isSyncComment(comment) || !isSyncComment(previous.comment)) return undefined;
+  const isEarlier =
+    value === null ||
+    reader.configHistory.versions(key).some((each) => each.modRevision < modRevision && isSame(each.value, value));
+  return isEarlier ? previous.modRevision : undefined;
+}
+
+/** A setting that only undos have written since counts as unchanged. */
+export function despiteUndos(reader: StateReader, step: Step): Step {
+  const last = lastStep(reader.configHistory.versions(step.version.key), Infinity) ?? step;
+  const isUnchanged = isSame(last.version.value, step.version.value) && originOf(reader, last).version === step.version;
+  return isUnchanged ? { ...step, ifRevision: last.ifRevision } : step;
+}
