@@ -1,9 +1,14 @@
 // @module-tag chromium
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect, type Latchkey } from '@latchkey/sdk';
+import { callCli } from '../../support/in-process-cli.js';
+import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { Dashboard, MARKUP, PATIENT, useChromium } from './dashboard.js';
 
+const folder = scratchDirectory();
 let cluster: ServerCluster;
 let latchkey: Latchkey;
 let url = '';
@@ -134,6 +139,31 @@ it('rolls back, deletes and undoes a setting, and rolls back a namespace', async
   await ui.shows('3 settings will change');
   await confirm(ui, 'Undo');
   expect(await config.getAll()).toMatchObject([{ key: 'host', value: 'db1' }]);
+});
+
+it('names the rest of a commit, and undoes all of it unless a part has changed since', async () => {
+  for (const age of ['old', 'new']) {
+    writeFileSync(join(folder, 'smtp.yaml'), `host: ${age}\nport: ${age}`);
+    writeFileSync(join(folder, 'mailer.yaml'), `user: ${age}`);
+    expect(await callCli(cluster.endpoints, ['config', 'sync', folder, '--rollout', '100%'])).toMatchObject({
+      code: 0,
+    });
+  }
+  const ui = await Dashboard.open(url);
+  await ui.button('Undo the change of smtp/host').click();
+  await ui.shows('mailer/user, smtp/port');
+  await ui.expectAccessible();
+  await ui.page.getByLabel('Undo all 3 settings').check();
+  await ui.shows('3 settings will change');
+  await confirm(ui, 'Undo');
+  const user = await latchkey.config('mailer').get('user');
+  expect(user?.value).toBe('old');
+  expect(await latchkey.config('smtp').get('host')).toMatchObject({ value: 'old', revision: user?.revision });
+
+  await latchkey.config('mailer').set('user', 'incident');
+  await ui.shows('"incident"');
+  await ui.button('Undo the change of smtp/host').click();
+  await ui.shows('cannot be undone as a whole: mailer/user has changed');
 });
 
 it('does not receive a secret until it is revealed, and keeps an edited one secret', async () => {

@@ -34,6 +34,8 @@ export class Dashboard {
     const problems: string[] = [];
     // The plan of a draft may learn of a concurrent change before the page's next poll does.
     allowedFailures.push(/(409|412).*\/-\/plan$/);
+    // The dialog of an undo asks whether all of the change can go back.
+    allowedFailures.push(/(409|412).*\/-\/undo$/);
     page.on('console', (message) => {
       const text = `${message.text()} ${message.location().url}`;
       const isAllowed = text.startsWith('Failed to load resource') && allowedFailures.some((rule) => rule.test(text));

@@ -1,8 +1,6 @@
 import { Checkbox, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
-import type * as z from 'zod';
-import type { Diff as DiffResponse } from '../../../server/src/config/config.schemas.js';
 import { request } from '../api/request.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { Loaded } from '../components/loaded.js';
@@ -22,15 +20,16 @@ import {
   type Written,
 } from './settings-api.js';
 import { Warnings } from './warnings.js';
+import { commitNotes, RestOfChange, undoAll, useUndoAllPlan, type Plan } from './whole-change.js';
 
-type Plan = z.output<typeof DiffResponse>;
+type Scope = 'setting' | 'change' | 'namespace';
 type DialogProps = { readonly path: string; readonly onClose: () => void };
 /** An undefined `target` deletes the setting. */
 export type Restoration = { readonly current: Version | undefined; readonly target: Version | undefined };
 
-/** Takes back the change at `revision`: of one setting, or with all later changes of its namespace. */
+/** Takes back the change at `revision`: of one setting, of all that it wrote, or with all later changes of its namespace. */
 export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly revision: number }): ReactNode {
-  const [isWhole, setWhole] = useState(false);
+  const [scope, setScope] = useState<Scope>('setting');
   const note = useNote(`undo revision ${revision}`);
   const history = useHistory(path, revision);
   const [current, target] = history.data?.versions.toReversed() ?? [];
@@ -43,47 +42,44 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
   const plan = useQuery({
     queryKey: ['rollback', path, revision],
     queryFn: () => rollBack(true),
-    enabled: isWhole,
+    enabled: scope === 'namespace',
     staleTime: Infinity,
   });
+  const all = useUndoAllPlan(path, revision);
+  const others = all.data?.changes.map(({ key }) => key).filter((key) => key !== path) ?? [];
+  const staying = others.filter((key) => scope === 'setting' || namespaceOf(key) !== namespaceOf(path));
   const shown = plan.data?.changes;
   const showSaved = useShowSaved();
   const undo = async (): Promise<Written> => {
-    if (!isWhole) return restoreSetting({ path, current, note }, target);
+    if (scope === 'setting') return restoreSetting({ path, current, note }, target);
+    if (scope === 'change') return undoAll(path, revision, { author: note.author });
     // A namespace rollback takes no precondition, so the plan is compared once more.
     const { data } = await plan.refetch({ throwOnError: true });
     if (JSON.stringify(data?.changes) === JSON.stringify(shown)) return rollBack(false);
     throw new Error('The namespace has changed, so nothing was done. Review the updated list and confirm again.');
   };
+  const isReady = !all.isPending && { setting: isKnown, change: true, namespace: shown !== undefined }[scope];
+  const choice = (own: Scope, label: string): ReactNode => (
+    <Checkbox
+      className="wrap"
+      label={label}
+      checked={scope === own}
+      onChange={({ target: box }) => setScope(box.checked ? own : 'setting')}
+    />
+  );
   return (
     <ConfirmDialog
       title={`Undo the change of ${path}?`}
       confirmLabel="Undo"
-      action={
-        (isWhole ? shown !== undefined : isKnown)
-          ? async () => showSaved({ ...(await undo()), namespace: namespaceOf(path) })
-          : null
-      }
+      action={isReady ? async () => showSaved({ ...(await undo()), namespace: namespaceOf(path) }) : null}
       onClose={onClose}
     >
-      <Checkbox
-        className="wrap"
-        label={`Roll back all of ${namespaceOf(path)} to before this change`}
-        checked={isWhole}
-        onChange={(event) => setWhole(event.target.checked)}
-      />
-      {isWhole && (
-        <Loaded query={plan}>
-          {({ changes, warnings = [] }) => (
-            <>
-              <Warnings warnings={warnings} />
-              <Text>{counted(changes.length, 'setting')} will change, in one revision.</Text>
-              <Differences changes={changes} />
-            </>
-          )}
-        </Loaded>
-      )}
-      {!isWhole && (
+      {choice('namespace', `Roll back all of ${namespaceOf(path)} to before this change`)}
+      {others.length > 0 && choice('change', `Undo all ${others.length + 1} settings of this change`)}
+      {scope !== 'change' && <RestOfChange staying={staying} error={all.error} />}
+      <Warnings warnings={commitNotes(all.data?.notes)} />
+      {scope !== 'setting' && <Loaded query={scope === 'change' ? all : plan}>{plannedChanges}</Loaded>}
+      {scope === 'setting' && (
         <Loaded query={history}>
           {() =>
             isKnown ? <Preview {...{ path, current, target }} /> : <Text>The previous version is no longer kept.</Text>
@@ -93,6 +89,14 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
     </ConfirmDialog>
   );
 }
+
+const plannedChanges = ({ changes, warnings = [] }: Plan): ReactNode => (
+  <>
+    <Warnings warnings={warnings} />
+    <Text>{counted(changes.length, 'setting')} will change, in one revision.</Text>
+    <Differences changes={changes} />
+  </>
+);
 
 export function RestoreDialog({ path, current, target, onClose }: DialogProps & Restoration): ReactNode {
   const note = useNote(`roll back to revision ${target?.revision}`);

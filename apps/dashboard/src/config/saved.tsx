@@ -7,6 +7,7 @@ import { instanceCountOf, useReaders } from '../rollouts/rollouts-api.js';
 import { hrefOf } from '../shell/route.js';
 import type { Written } from './settings-api.js';
 import { WarningList } from './warnings.js';
+import { commitNotes } from './whole-change.js';
 
 /** The result of a write. */
 export type Saved = Written & {
@@ -35,7 +36,9 @@ export function SavedNotice(): ReactNode {
 type Props = { readonly saved: Saved; readonly caveat?: string | false; readonly onClose?: () => void };
 
 /** A stored revision, and what the instances made of it. It is green only once all of them have applied it. */
-export function Outcome({ saved: { namespace, revision, warnings = [] }, caveat = false, onClose }: Props): ReactNode {
+export function Outcome({ saved, caveat = false, onClose }: Props): ReactNode {
+  const { namespace, revision } = saved;
+  const warnings = [...(saved.warnings ?? []), ...commitNotes(saved.notes)];
   const { data, error, isLoading } = useReaders(namespace, revision);
   const [tone, text]: Uptake = error
     ? ['warn', `Whether the instances applied it is unknown: ${error.message}`]

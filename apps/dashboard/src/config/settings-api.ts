@@ -1,4 +1,4 @@
-import type { ChangeContext, ConfigWarning } from '@latchkey/contracts';
+import type { ChangeContext, ConfigNote, ConfigWarning } from '@latchkey/contracts';
 import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type * as z from 'zod';
 import type { GetSettingHistoryResponse, SettingVersion } from '../../../server/src/config/config.schemas.js';
@@ -13,7 +13,11 @@ export type Version = z.output<typeof SettingVersion>;
 /** Oldest first. */
 export type History = z.output<typeof GetSettingHistoryResponse>;
 
-export type Written = { readonly revision: number; readonly warnings?: readonly ConfigWarning[] | undefined };
+export type Written = {
+  readonly revision: number;
+  readonly warnings?: readonly ConfigWarning[] | undefined;
+  readonly notes?: readonly ConfigNote[] | undefined;
+};
 type Note = Pick<ChangeContext, 'author' | 'comment'>;
 /** `current` is the version that the user saw. The node refuses the change if it is no longer the latest. */
 type Change = { readonly path: string; readonly current: Version | undefined; readonly note: Note };
