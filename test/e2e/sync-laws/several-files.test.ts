@@ -124,8 +124,8 @@ it('shows the changes of 105 files in a comment, and counts the unchanged ones',
   const call = { flags: ['--markdown'] };
   expect((await exitsWith(0, stage.plan(files, call))).match(/\+ max = 1/g)).toHaveLength(105);
   const text = await exitsWith(0, stage.sync(files));
-  expect(text.match(/.*revision/g)).toEqual(['synced 105 keys of 105 namespaces (revision']);
-  expect(text).toContain('and 85 more: no running instance');
+  // Scripts for 0.6 read each namespace's revision from this text.
+  expect(text.match(/1 key of \S+ \(revision \d+\)/g)).toHaveLength(105);
   expect(await exitsWith(0, stage.plan({ ...files, 'n50.json': '{"max": 2}' }, call))).toContain(
     '```diff\nn50.json: 1 change\n~ max = 1 -> 2\n104 other files: no changes\n```',
   );

@@ -11,10 +11,6 @@ import { printable } from '../output/printable.js';
 import type { Comparison } from './compare-folder.js';
 import { hasConflict, type FolderPlan } from './folder-plan.js';
 import { callSync, requestOf, type ComparedFile, type SyncJob } from './sync-job.js';
-import { listed } from './sync-text.js';
-
-/** If one revision changes more namespaces, the text sums them up. */
-export const MAX_LISTED_WRITES = 20;
 
 export type Run = { readonly job: SyncJob; readonly following: Following };
 export type Written = { readonly namespace: string; readonly revision: number; readonly keys: readonly string[] };
@@ -40,8 +36,6 @@ export async function runSync(
   const changed = revision === 0 ? [] : files.filter(({ changes }) => changes.length > 0);
   for (const { file, changes } of changed)
     written.push({ namespace: file.namespace, revision, keys: changes.map(({ key }) => key) });
-  const note = (text: string): void => (following.json ? undefined : following.output.note(printable(text)));
-  const byOutcome = new Map<string, readonly string[]>();
   for (const { namespace } of written) {
     const count = await appliedCount(run, namespace, revision);
     if (count === null) return false;
@@ -49,10 +43,8 @@ export async function runSync(
       count === 0
         ? 'no running instance reads this with live(); stored unchecked'
         : `${acceptedText(count, [])}, and stored`;
-    if (written.length <= MAX_LISTED_WRITES) note(`${namespace}: ${outcome} as revision ${revision}`);
-    else byOutcome.set(outcome, [...(byOutcome.get(outcome) ?? []), namespace]);
+    if (!following.json) following.output.note(printable(`${namespace}: ${outcome} as revision ${revision}`));
   }
-  for (const [outcome, namespaces] of byOutcome) note(`${listed(namespaces)}: ${outcome}`);
   return areUnchangedApplied(run, files);
 }
 

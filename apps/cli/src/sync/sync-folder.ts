@@ -10,7 +10,7 @@ import { printable } from '../output/printable.js';
 import { reportOf } from '../report-error.js';
 import { compareFolder } from './compare-folder.js';
 import { hasDrift, hasUndoneDeletion, planFolder, type FolderPlan } from './folder-plan.js';
-import { MAX_LISTED_WRITES, runSync, type Run, type Written } from './run-sync.js';
+import { runSync, type Run, type Written } from './run-sync.js';
 import { runSteps } from './stepwise/run-steps.js';
 import type { SyncJob } from './sync-job.js';
 import { folderJson, folderMarkdown, folderText } from './sync-text.js';
@@ -94,16 +94,12 @@ export async function syncFolder(job: SyncJob, following: Following, waiting: Om
 const store = (run: Run, plan: FolderPlan, written: Written[]): Promise<boolean> =>
   plan.isAtomic && plan.whole !== null ? runSync(run, plan, plan.whole, written) : runSteps(run, plan, written);
 
-function writtenText(written: readonly Written[]): string {
-  const first = written[0]?.revision;
-  if (written.length > MAX_LISTED_WRITES && written.every(({ revision }) => revision === first))
-    return `${written.flatMap(({ keys }) => keys).length} keys of ${written.length} namespaces (revision ${first})`;
-  return printable(
+const writtenText = (written: readonly Written[]): string =>
+  printable(
     written
       .map(({ namespace, revision, keys }) => `${counted(keys.length, 'key')} of ${namespace} (revision ${revision})`)
       .join(', '),
   );
-}
 
 function progressText(plan: FolderPlan | undefined, written: readonly Written[], isOpen: boolean = false): string {
   const left = [...new Set(plan?.steps.slice(written.length).map(({ namespace }) => namespace))];

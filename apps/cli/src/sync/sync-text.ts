@@ -134,7 +134,7 @@ function linesOfEdit(edit: SettingEdit): readonly string[] {
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 
-export const listed = (names: readonly string[], limit: number = MAX_NAMED_KEYS, separator: string = ', '): string =>
+const listed = (names: readonly string[], limit: number = MAX_NAMED_KEYS, separator: string = ', '): string =>
   names.slice(0, limit).join(separator) + (names.length > limit ? ` and ${names.length - limit} more` : '');
 
 const keysIn = (files: readonly ComparedFile[], isWanted: (edit: SettingEdit) => boolean): readonly string[] =>
