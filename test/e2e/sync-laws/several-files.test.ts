@@ -139,16 +139,18 @@ it('does not take supportEmail for a misspelling of port', async () => {
   expect(await exitsWith(0, stage.sync({ 'orders.yaml': 'supportEmail: help@example.com' }))).toContain('falls back');
 });
 
-it.each([
-  ['sort: 5', {}],
-  ['report: 80', {}],
-  ['part: 5', {}],
-  ['ports: 80', { ports: z.int().optional() }],
-  ['prot: 80', { prot: z.int().optional() }],
-])('only warns when %s replaces port', async (yaml, declared) => {
+it('refuses a misspelling that sends a service without a validator to a lower layer, as 0.6 does', async () => {
+  await using stage = newStage();
+  const base = { 'base.yaml': 'hostname: dev' };
+  await exitsWith(0, stage.sync({ ...base, 'prod.yaml': 'hostname: live' }));
+  await stage.serve('shop', ['base', 'prod']);
+  expect(await exitsWith(10, stage.sync({ ...base, 'prod.yaml': 'hostnmae: live' }))).toContain('misspelling');
+});
+
+it.each(['sort: 5', 'report: 80', 'part: 5'])('only warns when %s replaces port', async (yaml) => {
   await using stage = newStage();
   await exitsWith(0, stage.sync({ 'orders.yaml': 'port: 80' }));
-  await stage.serve('shop', ['orders'], z.object({ port: z.int().default(1), ...declared }));
+  await stage.serve('shop', ['orders'], z.object({ port: z.int().default(1) }));
   expect(await exitsWith(0, stage.sync({ 'orders.yaml': yaml }))).toMatch(/warning: shop falls back for port, and/);
 });
 

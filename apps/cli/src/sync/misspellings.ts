@@ -1,5 +1,4 @@
-// A new key that resembles a dropped one gives a warning. A refusal also needs the running instances' word: one falls back for the old
-// key, and none uses the new one. That alone is no mistake, because a key may be stored before its code is deployed.
+// A new key and a dropped key are each harmless. If they are alike, and a running instance falls back, that is probably a typing mistake.
 import { isDeepStrictEqual } from 'node:util';
 import type { InstanceVerdict } from '@latchkey/sdk';
 import { isFallback, overlap, type Effect } from '../effects/effects.js';
@@ -51,7 +50,7 @@ export function misspellingsOf(
       (each) => !overlap(each.path, removed.path) && areAlike(removed, each, unused.has(each)),
     );
     const falling = twins.length === 0 ? [] : fallbacks.filter(({ path }) => overlap(path, removed.path));
-    const refuses = (twin: Place): boolean => (unused.has(twin) || isFlag(removed)) && !mayBeAnotherWord(removed, twin);
+    const refuses = (twin: Place): boolean => !mayBeAnotherWord(removed, twin);
     for (const twin of [...twins.filter(refuses), ...twins.filter((each) => !refuses(each))])
       for (const { namespaces, readers } of stacks) {
         // Only a key that the service would get can have been meant for it.
@@ -76,7 +75,7 @@ export function misspellingsOf(
   });
 }
 
-/** A provider keeps every flag, so it cannot tell whether any code asks for the new one. The loss of the old one must do. */
+/** A provider keeps every flag, so it cannot tell whether any code asks for the new one. */
 const isFlag = ({ value }: Place): boolean => 'state' in Object(value) && 'variants' in Object(value);
 
 /** Names are alike if the part in which they differ is. A loose likeness counts only for a key of the same file that nothing uses. */
