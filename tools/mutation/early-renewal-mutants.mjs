@@ -78,7 +78,7 @@ export const EARLY_RENEWAL_MUTANTS = [
     id: 'early-extension-ignores-a-new-ttl',
     breaks: 'a timed hold is extended by a TTL that the log has shortened',
     ...PREVIEW,
-    find: 'else if (ttlMs !== null) this.mayGetTtl(leaseId, ttlMs);',
+    find: 'else if (ttlMs !== null) this.#mayGetTtl(leaseId, ttlMs);',
     replace: '',
   },
   {

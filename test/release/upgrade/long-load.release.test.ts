@@ -181,7 +181,7 @@ with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python
       for (let count = 0; count < 7; count += 1) await same.extend().then(() => sleep(1_000));
       expect(await put(standby, `${saved.id}/ttl`, { ttlMs: 120_000 })).toBe(200);
     });
-    expect(await waiting).toMatchObject([{ value: 404 }, { value: true }, { value: true }]);
+    expect(await waiting).toMatchObject([{ value: 503 }, { value: true }, { value: true }]);
   });
 
   it('renews a lease that was silent for over half of its TTL, and one with a new TTL', async () => {
@@ -193,6 +193,19 @@ with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python
     await standby.program.printed(RENEWING);
     const statuses = [silent, changed].map((id) => Promise.race([renew(standby, id), sleep(TTL_MS / 2, 'waits')]));
     expect(await Promise.all(statuses).finally(() => link.widen())).toEqual([200, 200]);
+  });
+
+  it('refuses a shorter TTL, which would take effect after later renewals', async () => {
+    const { link, active, standby } = await startFilled((await createManagedDatabase()).url);
+    const id = await grant(active);
+    await active.program.stop('SIGKILL');
+    await standby.program.printed(RENEWING);
+    expect(await Promise.race([put(standby, `${id}/ttl`, { ttlMs: 1_000 }), sleep(TTL_MS, 'waits')])).toBe(503);
+    expect(await renew(standby, id)).toBe(200);
+    link.widen();
+    await standby.active();
+    await sleep(2_000);
+    expect(await renew(standby, id)).toBe(200);
   });
 
   it('is not ready while its loads keep failing', async () => {

@@ -121,11 +121,7 @@ export class EarlyRenewals {
     if (run === null || leastMs === null || run.preview.reader.clusterVersion < BEHAVIOURS.timedLocks) return null;
     const isComplete = run.preview.ttlMsOf(id) === (wantedMs ?? leastMs);
     const ttlMs = Math.min(leastMs, wantedMs ?? Infinity);
-    if (unchangedSince === undefined) {
-      // It takes effect after the load, and would cut short the renewals that are acknowledged until then.
-      if (ttlMs < leastMs) run.preview.mayGetTtl(id, ttlMs);
-      return isComplete ? this.renew({ id }, isAllowed) : null;
-    }
+    if (unchangedSince === undefined) return isComplete ? this.renew({ id }, isAllowed) : null;
     const remainingMs = run.preview.isHold(id) ? await this.guarantee(run, id, arrivedAtMs + ttlMs) : null;
     if (remainingMs === null) return null;
     return { revision: unchangedSince, id, ttlMs, remainingMs, unlogged: isComplete ? 'complete' : 'pending' };

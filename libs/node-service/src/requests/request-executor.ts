@@ -315,7 +315,8 @@ export class RequestExecutor {
     (request.op === 'leaseRetime' ? early.extend(request, isAllowed) : early.renew(request, isAllowed)).then(
       (result) => {
         if (result !== null) sink.succeed(id, result);
-        else if (request.op === 'leaseRetime' && request.unchangedSince !== undefined) sink.fail(id, LOADING);
+        // If it waited for the load, a shorter TTL could cut short a renewal that was sent after it.
+        else if (request.op === 'leaseRetime') sink.fail(id, LOADING);
         else void loading?.then(() => this.dispatch([{ id, request }], caller));
       },
       (error: unknown) => sink.fail(id, bodyOf(error)),

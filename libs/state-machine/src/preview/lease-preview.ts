@@ -106,7 +106,7 @@ export class LeasePreview {
   }
 
   /** Notes a change of the TTL that may or may not take effect. */
-  mayGetTtl(leaseId: LeaseId, ttlMs: number): void {
+  #mayGetTtl(leaseId: LeaseId, ttlMs: number): void {
     const presentMs = this.#lease(leaseId)?.ttlMs ?? ttlMs;
     if (ttlMs !== presentMs)
       this.#lowestTtlsMs.set(leaseId, Math.min(ttlMs, presentMs, this.#lowestTtlsMs.get(leaseId) ?? Infinity));
@@ -177,7 +177,7 @@ export class LeasePreview {
   #noteGrant(leaseId: LeaseId, ttlMs: number, kind: string): void {
     const [earlier, terms] = [this.#grants.get(leaseId), `${ttlMs} ${kind}`];
     if (earlier === undefined) this.#grants.set(leaseId, terms);
-    else if (earlier === terms) this.mayGetTtl(leaseId, ttlMs);
+    else if (earlier === terms) this.#mayGetTtl(leaseId, ttlMs);
     else this.#doubt(leaseId);
   }
 
@@ -216,7 +216,7 @@ export class LeasePreview {
         if (this.#lease(leaseId) === null) return this.#doubt(leaseId);
         const dependsOnKeys = unchangedSince !== null || (auth.isEnabled && auth.leaseOwner(leaseId) === undefined);
         if (origin.type === 'none' && !dependsOnKeys) execute(command);
-        else if (ttlMs !== null) this.mayGetTtl(leaseId, ttlMs);
+        else if (ttlMs !== null) this.#mayGetTtl(leaseId, ttlMs);
       },
     };
   }
