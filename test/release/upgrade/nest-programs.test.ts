@@ -126,6 +126,7 @@ describe.each([...(await buildsOf(RELEASE_0_2)), CURRENT])(
 const HOOKS = ['onModuleDestroy', 'beforeApplicationShutdown', 'onApplicationShutdown'];
 const EACH_SECOND = '* * * * * *';
 const QUIET = { logger: { warn() {}, error() {} } };
+const ONE_PARTITION = { ...QUIET, count: 1, settleMs: 0 };
 const CATCH_UP = { ...QUIET, catchUp: true };
 
 async function withHook(build: typeof CURRENT, hook: string, work: () => unknown) {
@@ -146,7 +147,7 @@ describe.concurrent.each([...(await buildsOf(RELEASE_0_6)), CURRENT])(
         await expect.poll(() => finished).toBeGreaterThan(1);
         owned = group.owned.join();
       });
-      const group = await client.partitions(randomUUID(), { ...QUIET, count: 1, settleMs: 0 }).join(() => undefined);
+      const group = await client.partitions(randomUUID(), ONE_PARTITION).join(() => undefined);
       const bill = async ({ save, signal }: sdk.CronContext) => {
         await save((started += 1));
         await expect.poll(() => isInHook).toBe(true);
@@ -157,6 +158,46 @@ describe.concurrent.each([...(await buildsOf(RELEASE_0_6)), CURRENT])(
       await expect.poll(() => [started, group.owned]).toEqual([1, ['0']]);
       await app.close();
       expect([finished > 1, owned]).toEqual([true, '0']);
+    });
+
+    it('repeats a batch that catches the error of each item, beside a slow partition', async ({ expect }) => {
+      const [name, done] = [randomUUID(), new Set<number>()];
+      let isOpen = true;
+      const { app, client } = await withHook(build, 'onApplicationShutdown', () => (isOpen = false));
+      const group = await client.partitions(name, ONE_PARTITION).join(async ({ signal }) => {
+        while (!signal.aborted) await sleep(5_000);
+      });
+      await expect.poll(() => group.owned).toEqual(['0']);
+      const batch = async ({ signal }: sdk.CronContext) => {
+        for (let item = 0; item < 20; item += 1) {
+          await sleep(40, null, { signal });
+          if (isOpen) done.add(item);
+        }
+      };
+      await client.kv.put(`cron/${name}`, '2020-01-01T00:00:00.000Z');
+      await client.cron(name, '@yearly', batch, CATCH_UP);
+      await expect.poll(() => done.size).toBeGreaterThan(0);
+      await app.close();
+      isOpen = true;
+      await using next = await sdk.connect({ endpoints: cluster.endpoints });
+      await next.cron(name, '@yearly', batch, CATCH_UP);
+      await expect.poll(() => done.size, { timeout: 10_000 }).toBe(20);
+    });
+
+    it('saves no checkpoint of a partition past an item that met the closed pool', async ({ expect }) => {
+      let [isOpen, checkpoint] = [true, ''];
+      const { app, client } = await withHook(build, 'onApplicationShutdown', () => (isOpen = false));
+      const group = await client.partitions(randomUUID(), ONE_PARTITION).join(async ({ save }) => {
+        await expect.poll(() => isOpen).toBe(false);
+        checkpoint = await save(1).then(
+          () => 'saved',
+          () => 'refused',
+        );
+      });
+      await expect.poll(() => group.owned).toEqual(['0']);
+      await app.close();
+      await expect.poll(() => checkpoint).not.toBe('');
+      expect(checkpoint).toBe('refused');
     });
 
     it('gets the error of a run that its hook asks for', async ({ expect }) => {
@@ -182,29 +223,36 @@ describe.concurrent.each([...(await buildsOf(RELEASE_0_6)), CURRENT])(
   },
 );
 
-describe.concurrent.each(['scheduled', 'requested'])('a %s run of such a provider, on this build', (kind) => {
-  it.for(HOOKS)('is resumed by the next replica if %s closes its pool', async (hook, { expect }) => {
-    const [name, pool] = [randomUUID(), new AbortController()];
-    const checkpoints: unknown[] = [];
-    await using next = await sdk.connect({ endpoints: cluster.endpoints });
-    const { app, client } = await withHook(CURRENT, hook, async () => {
-      pool.abort();
-      await expect.poll(async () => (await next.job(name).status())?.lastRun?.outcome).not.toBe('running');
+describe.concurrent.each(['scheduled', 'requested', 'self-requested'])(
+  'a %s run of such a provider, on this build',
+  (kind) => {
+    it.for(HOOKS)('is resumed by the next replica if %s closes its pool', async (hook, { expect }) => {
+      const [name, pool] = [randomUUID(), new AbortController()];
+      let answer: sdk.JobRun | undefined;
+      const checkpoints: unknown[] = [];
+      await using next = await sdk.connect({ endpoints: cluster.endpoints });
+      const { app, client } = await withHook(CURRENT, hook, async (): Promise<void> => {
+        pool.abort();
+        // No replica is there to resume it, and the hook must not wait for one.
+        if (own) answer = await Promise.race([own, sleep(10_000, undefined, { ref: false })]);
+        await expect.poll(async () => (await next.job(name).status())?.lastRun?.outcome).not.toBe('running');
+      });
+      const bill = async ({ save, checkpoint }: sdk.CronContext) => {
+        await save(59);
+        checkpoints.push(checkpoint);
+        if (checkpoint === undefined) await sleep(60_000, null, pool);
+      };
+      // With a claim from long ago, the job catches up at once.
+      if (kind === 'scheduled') await next.kv.put(`cron/${name}`, '2020-01-01T00:00:00.000Z');
+      await client.cron(name, '@yearly', bill, CATCH_UP);
+      const own = kind === 'self-requested' ? client.job(name).run() : undefined;
+      const requested = kind === 'requested' ? next.job(name).run() : undefined;
+      await expect.poll(() => checkpoints).toHaveLength(1);
+      await app.close();
+      expect([checkpoints.length, answer?.outcome]).toEqual([1, own && 'interrupted']);
+      await next.cron(name, '@yearly', bill, CATCH_UP);
+      await expect.poll(() => checkpoints).toEqual([undefined, 59]);
+      await requested;
     });
-    const bill = async ({ save, checkpoint }: sdk.CronContext) => {
-      await save(59);
-      checkpoints.push(checkpoint);
-      if (checkpoint === undefined) await sleep(60_000, null, pool);
-    };
-    // With a claim from long ago, the job catches up at once.
-    if (kind === 'scheduled') await next.kv.put(`cron/${name}`, '2020-01-01T00:00:00.000Z');
-    await client.cron(name, '@yearly', bill, CATCH_UP);
-    const requested = kind === 'requested' ? next.job(name).run() : undefined;
-    await expect.poll(() => checkpoints).toHaveLength(1);
-    await app.close();
-    expect(checkpoints).toHaveLength(1);
-    await next.cron(name, '@yearly', bill, CATCH_UP);
-    await expect.poll(() => checkpoints).toEqual([undefined, 59]);
-    await requested;
-  });
-});
+  },
+);

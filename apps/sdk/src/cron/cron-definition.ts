@@ -3,6 +3,7 @@ import type { Schedule } from '@latchkey/job-status';
 import type { JobClock } from '../jobs/job-clock.js';
 import type { JobLog } from '../jobs/job-logger.js';
 import type { Problems } from '../jobs/problems.js';
+import type { OwnRequest } from '../jobs/started-work.js';
 import type { KvClient } from '../kv/kv-client.js';
 import type { LockContext, LockHandle } from '../locks/lock-handle.js';
 
@@ -71,10 +72,9 @@ export type CronHost = {
   readonly shutdown?: {
     /** Runs go on, but one that throws may have lost its pool. */
     readonly began: AbortSignal;
-    /** Only requested runs start or go on. */
+    /** The current run is handed over, and only requested runs start. */
     readonly draining: AbortSignal;
-    /** Whether the application itself waits for a requested run. */
-    isAwaited(): boolean;
+    ownRequest(): OwnRequest | undefined;
   };
   readonly problems: Problems;
   readonly log: JobLog;

@@ -5,7 +5,7 @@ import { logError } from '../jobs/failures.js';
 import { GLOBAL_CLOCK } from '../jobs/job-clock.js';
 import { logTo, type JobLogger } from '../jobs/job-logger.js';
 import { Problems } from '../jobs/problems.js';
-import { StartedWork, type StopMode } from '../jobs/started-work.js';
+import { StartedWork, type OwnRequest } from '../jobs/started-work.js';
 import { childController } from '../jobs/waiting.js';
 import { enclosingFrames } from '../locks/call-chain.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../option-checks.js';
@@ -94,8 +94,8 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
     const host = { client, clock, log, stopping, problems, areProvidersUp: true };
     const draining = new AbortController();
     const started = StartedWork.of(core);
-    const isAwaited = (): boolean => started.requests.labels.includes(name);
-    const shutdown = { began: started.shutdown.signal, draining: draining.signal, isAwaited };
+    const ownRequest = (): OwnRequest | undefined => [...started.requests].findLast((each) => each.name === name);
+    const shutdown = { began: started.shutdown.signal, draining: draining.signal, ownRequest };
     const scheduler = new CronScheduler({ ...host, shutdown }, job);
     const { turns } = scheduler;
     let running = Promise.resolve();
@@ -116,14 +116,14 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
         if (!stopping.aborted) logError(log, `${name} has stopped`, error);
       });
     });
-    const drain = async (mode: StopMode): Promise<void> => {
+    const drain = async (mode: string): Promise<void> => {
       // A hook may wait for the next fire time, and without `catchUp` there is nothing to hand over.
       if (job.catchUp || mode === 'wait') draining.abort();
-      if (mode === 'last') life.abort();
-      // After the last hook, only a run that has been told to return is worth a wait.
-      if (mode !== 'last' || turns.current?.run.state.isHandedOver) await turns.current?.over;
+      await turns.current?.over;
     };
-    void running.then(started.add({ label: name, stop: drain }));
+    // No program for 0.6 has these options, so no hook relies on such a job going on.
+    const stopsEarly = job.runsAll || job.retry !== undefined;
+    void running.then(started.add({ label: name, stopsEarly, stop: drain }));
     return { name, stop, [Symbol.asyncDispose]: stop };
   };
 }

@@ -4,6 +4,7 @@ import { observeCronRun } from '../diagnostics/channels.js';
 import { hasCode, LockNotHeldError } from '../errors/latchkey-error.js';
 import { isCausedBy, logError } from '../jobs/failures.js';
 import { sleepUntil } from '../jobs/job-clock.js';
+import type { OwnRequest } from '../jobs/started-work.js';
 import { childController, whenAborted } from '../jobs/waiting.js';
 import { watchUncaughtErrors } from '../partitions/uncaught-errors.js';
 import type { Hold, JobScope } from './client-adapter.js';
@@ -41,15 +42,16 @@ export class CronRun {
   }
 
   /** Resolves to whether the run came to an end that is not repeated. */
-  perform(isRequested: boolean): Promise<boolean> {
+  perform(isRequested: boolean, own: OwnRequest | undefined): Promise<boolean> {
     const { job, closing } = this.scope;
     const { stopping, shutdown } = this.scope.host;
     if (job.catchUp) {
       watchUncaughtErrors(this.#watching.signal, () => this.send('uncaught'));
       for (const signal of [stopping, closing]) this.#onStop(signal, 'stopping');
-      // A shutdown hook may be waiting for a requested run, and for its error.
-      if (shutdown && !isRequested) this.#onStop(shutdown.draining, 'stopping');
-      if (shutdown && !(isRequested && shutdown.isAwaited())) this.#onStop(shutdown.began, 'shutdown');
+      // A run that a shutdown hook asks for, here or on another replica, must finish. Our own hook also gets its error.
+      const isForHook = own?.isDuringShutdown ?? (isRequested && shutdown?.began.aborted);
+      if (shutdown && !isForHook) this.#onStop(shutdown.draining, 'stopping');
+      if (shutdown && !own?.isDuringShutdown) this.#onStop(shutdown.began, 'shutdown');
     }
     this.#on(closing, () => this.send('closing'));
     this.#after(whenAborted(this.hold.signal), 'lockEnded');

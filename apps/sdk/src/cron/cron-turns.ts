@@ -59,6 +59,7 @@ export class CronTurns {
       if (decision?.type === 'wait') return 'early';
       if (decision?.type !== 'start' || host.stopping.aborted) return 'idle';
       if (host.shutdown?.draining.aborted && decision.reason !== 'requested') return 'idle';
+      if (host.shutdown?.began.aborted && decision.reason === 'retry') return 'idle';
       if (decision.reason === 'unfinished' && this.#leftToOthers.has(decision.fireTimeMs)) return 'idle';
       // A replica that would not run the method leaves it to the next in the queue.
       if (this.current !== null || job.isSkippedHere?.() === true) return 'pending';
@@ -89,14 +90,19 @@ export class CronTurns {
     }
     const run = new CronRun(this.scope, hold, stored, fireTimeMs);
     const fromMs = host.clock.nowMs();
-    const over = run.perform(request !== undefined).finally(() => {
+    const own = request && host.shutdown?.ownRequest();
+    const over = run.perform(request !== undefined, own).finally(() => {
       // An abandoned run must not make the replica skip the fire time for which it made way.
       this.lastRun = { fromMs, toMs: run.returnedAtMs ?? fromMs };
       this.current = null;
     });
     this.current = { run, over };
     if (await over) return 'ran';
-    if (host.shutdown?.began.aborted && hold.state() !== 'lost') this.#leftToOthers.add(fireTimeMs);
+    if (host.shutdown?.began.aborted && hold.state() !== 'lost') {
+      this.#leftToOthers.add(fireTimeMs);
+      // A program that has stopped the job itself expects the outcome from the next replica.
+      if (own) own.isLeftToOthers = host.shutdown.draining.aborted || !run.state.shouldMove;
+    }
     this.rested = host.clock.sleep(REST_MS, host.stopping);
     return 'pending';
   }

@@ -53,8 +53,11 @@ export class JobHandle {
    */
   run(options: RunJobOptions = {}): Promise<JobRun> {
     options = checkRun(options);
-    const run = withControlStore(this.core, (store) => runJob(store, this.name, options));
-    return StartedWork.of(this.core).requests.track(this.name, run);
+    const { requests, shutdown } = StartedWork.of(this.core);
+    const own = { name: this.name, isDuringShutdown: shutdown.signal.aborted, isLeftToOthers: false };
+    requests.add(own);
+    const run = withControlStore(this.core, (store) => runJob(store, this.name, options, () => own.isLeftToOthers));
+    return run.finally(() => requests.delete(own));
   }
 
   /** Skips the job's fire times until `resume()`, also after deploys. A run that has started goes on. */

@@ -1,11 +1,16 @@
 import { setMaxListeners } from 'node:events';
 import type { ClientCore } from '../client-core.js';
 import { perClient } from './per-client.js';
-import { RunningWork } from './waiting.js';
 
-/** `stop` and `wait` come before the application's shutdown hooks, and `last` after them. */
-export type StopMode = 'stop' | 'wait' | 'last';
-type Work = { readonly label: string; stop(mode: StopMode): Promise<void> };
+type Work = {
+  readonly label: string;
+  /** It stops before the shutdown hooks even with `keep`. */
+  readonly stopsEarly?: boolean;
+  stop(mode: 'keep' | 'stop' | 'wait'): Promise<void>;
+};
+
+/** A call of `job(name).run()` that waits for its answer. */
+export type OwnRequest = { readonly name: string; readonly isDuringShutdown: boolean; isLeftToOthers: boolean };
 
 /** Lets the Nest module reach the jobs and groups that providers have started through a client. */
 export class StartedWork {
@@ -13,8 +18,7 @@ export class StartedWork {
   readonly all: Set<Work> = new Set();
   /** Aborts when the application's shutdown begins. */
   readonly shutdown: AbortController = new AbortController();
-  /** Labelled with the jobs for whose requested runs this client waits. */
-  readonly requests: RunningWork = new RunningWork();
+  readonly requests: Set<OwnRequest> = new Set();
 
   private constructor() {
     setMaxListeners(0, this.shutdown.signal);

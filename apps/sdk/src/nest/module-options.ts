@@ -19,7 +19,8 @@ export type LatchkeyModuleOptions = ConnectOptions & {
   readonly runJobs?: boolean;
   /**
    * When shutdown stops the jobs and partitions that providers have started through the client. `keep`, the default: after
-   * the last hook. `stop`: partitions and jobs with `catchUp` before the first hook, with a wait of up to 2 s. `wait`: all
+   * the last hook, unless a job has `catchUp: 'all'` or `retry`.
+   * `stop`: partitions and jobs with `catchUp` before the first hook, with a wait of up to 2 s. `wait`: all
    * before the first hook, with a wait of up to half of `shutdownTimeoutMs`.
    */
   readonly clientJobsAtShutdown?: 'keep' | 'stop' | 'wait';

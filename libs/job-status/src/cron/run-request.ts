@@ -55,9 +55,15 @@ export function defaultFireMs(view: JobView, nowMs: number): number | null {
 /**
  * Asks the replicas for one run, and resolves to that run when it has ended, whatever its outcome. A run that is stuck
  * counts as `timedOut`, and has no `endedAtMs`.
+ * @param isLeaving whether the caller takes an interrupted run as its answer, because it cannot wait for the resumption
  * @throws ControlError if no run was started, or with OUTCOME_UNKNOWN if it could not be followed
  */
-export async function runJob(store: ControlStore, name: string, options: RunJobOptions): Promise<JobRun> {
+export async function runJob(
+  store: ControlStore,
+  name: string,
+  options: RunJobOptions,
+  isLeaving?: () => boolean,
+): Promise<JobRun> {
   const by = requesterOf(store, options);
   const request: CronRequestRecord = { ...by, fireTimeMs: readFireTime(options.fireTime, by.atMs) };
   options.signal?.throwIfAborted();
@@ -70,7 +76,7 @@ export async function runJob(store: ControlStore, name: string, options: RunJobO
   const withdraw = async (): Promise<boolean> =>
     (await store.commit({ ifRevisions: { [key]: id }, writes: [{ key, value: null }] })) !== null;
   try {
-    return await follow(store, { name, id, withdraw }, options);
+    return await follow(store, { name, id, withdraw, isLeaving }, options);
   } catch (error) {
     // In an outage, the request ends with its lease.
     if (!(error instanceof ControlError)) await withdraw().catch(() => undefined);
@@ -107,7 +113,12 @@ function whyNoReplicaCan(ledger: Ledger, nowMs: number): string | null {
     : `no replica can obey, because requests do not reach ${ignoring}`;
 }
 
-type Pending = { readonly name: string; readonly id: number; readonly withdraw: () => Promise<boolean> };
+type Pending = {
+  readonly name: string;
+  readonly id: number;
+  readonly withdraw: () => Promise<boolean>;
+  readonly isLeaving: (() => boolean) | undefined;
+};
 
 async function follow(store: ControlStore, pending: Pending, { signal, onProgress }: RunJobOptions): Promise<JobRun> {
   const { name, id, withdraw } = pending;
@@ -132,8 +143,9 @@ async function follow(store: ControlStore, pending: Pending, { signal, onProgres
       const timeout = `no replica started it within ${PICK_UP_MS / 1_000} s; see their logs and the lock ${view.keys.claim}`;
       throw new ControlError('CONFLICT', `${name} was not run: ${whyNoReplicaCan(ledger, store.nowMs()) ?? timeout}`);
     }
-    if (own !== undefined || isWaiting) continue;
     const ended = ledger.runs.findLast(({ request }) => request?.id === id);
+    if (ended !== undefined && pending.isLeaving?.()) return ended;
+    if (own !== undefined || isWaiting) continue;
     const older = view.run?.catchUp === undefined ? view.run : null;
     if (older && older.fencingToken > (ended?.fencingToken ?? id) && (!ended || ended.fireTimeMs === older.fireTimeMs))
       throw new ControlError(

@@ -3,7 +3,7 @@ import type { TestingModule } from '@nestjs/testing';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { Latchkey, type CronContext, type CronJob } from '../../index.js';
 import { whenAborted } from '../../jobs/waiting.js';
-import { cluster, startReplica, useReplicas } from '../test-support/replicas.js';
+import { cluster, logged, startReplica, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
 
@@ -53,9 +53,45 @@ it("with stop, hands over a provider's job and partitions before the provider is
   expect(events).toEqual(['handed over', 'left', 'destroyed']);
 });
 
-it('by default, hands them over after the hooks and before the client closes', async () => {
-  await Promise.all([(await start(saveAndWait, undefined, DEFAULT)).close(), pass(0)]);
-  expect(events).toEqual(['destroyed', 'handed over', 'left']);
+it.each([
+  [{ catchUp: true }, 'destroyed'],
+  [{ catchUp: 'all' }, 'handed over'],
+  [{ catchUp: true, retry: { attempts: 2 } }, 'handed over'],
+] as const)('by default, the shutdown of a job with %j begins with: %s', async (options, first) => {
+  const app = await start(() => undefined, undefined, DEFAULT);
+  await app.get(Latchkey).cron('mail', '2 0 * * *', saveAndWait, { ...options, logger });
+  await pass(60_000);
+  await Promise.all([app.close(), pass(0)]);
+  expect(events[0]).toBe(first);
+  expect(events.indexOf('left')).toBeGreaterThan(events.indexOf('destroyed'));
+});
+
+/** The teardown closes the application again. */
+const slowHook = (ms: number) =>
+  vi.fn<() => unknown>().mockImplementationOnce(() => new Promise((end) => setTimeout(end, ms)));
+
+it.each(['keep', 'stop'])('with %s, leaves a retry to another replica', async (clientJobsAtShutdown) => {
+  const app = await start(() => undefined, slowHook(8_000), { clientJobsAtShutdown });
+  const work = vi.fn<() => Promise<void>>().mockRejectedValue(new Error('closed'));
+  const options = { retry: { attempts: 2, backoffMs: 5_000 }, logger };
+  await app.get(Latchkey).cron('mail', '2 0 * * *', work, options);
+  await pass(60_000);
+  const closed = app.close();
+  for (let steps = 0; steps < 5; steps += 1) await pass(2_000);
+  await closed;
+  expect(work).toHaveBeenCalledTimes(1);
+  await (await cluster.connect()).cron('mail', '2 0 * * *', work, options);
+  await pass(0);
+  expect(work).toHaveBeenCalledTimes(2);
+});
+
+it.each([
+  ['keep', true],
+  ['stop', false],
+])('with %s, the warning of a slow hook names the option: %s', async (clientJobsAtShutdown, isNamed) => {
+  const app = await start(() => undefined, slowHook(21_000), { clientJobsAtShutdown });
+  await Promise.all([app.close(), pass(21_000)]);
+  expect(/has passed.*billing.*feeds.*clientJobsAtShutdown/.test(logged.join())).toBe(isNamed);
 });
 
 it('by default, does not repeat a run that throws during a slow hook, and logs it as interrupted', async () => {
@@ -134,14 +170,18 @@ it('hands over a run that has stopped its own job, as to change the schedule', a
   expect(events).toEqual(['handed over', 'left', 'destroyed']);
 });
 
-it('lets a requested run with checkpoints finish for the hook that awaits it', async () => {
+it.each([
+  ['keep', 'succeeded'],
+  ['stop', 'interrupted'],
+  ['wait', 'interrupted'],
+])('with %s, a hook that awaits an earlier request gets the outcome %s', async (clientJobsAtShutdown, outcome) => {
   const work = ({ save }: CronContext) => save(1).then(() => new Promise((end) => setTimeout(end, 5_000)));
-  const app: TestingModule = await start(work, () => requested);
+  const app: TestingModule = await start(work, () => requested, { clientJobsAtShutdown });
   await pass(5_000);
   const requested = app.get(Latchkey).job('billing').run();
   await pass(0);
   await Promise.all([app.close(), pass(5_000)]);
-  expect(await outcomes()).toEqual(['succeeded', 'succeeded']);
+  expect([(await requested).outcome, await outcomes()]).toEqual([outcome, [outcome, 'succeeded']]);
 });
 
 it.each([

@@ -1,6 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { CORES } from '../../client-internals.js';
-import { StartedWork, type StopMode } from '../../jobs/started-work.js';
+import { StartedWork } from '../../jobs/started-work.js';
 import { logFailure, logger } from '../logging.js';
 import { RunningWork, TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
@@ -25,6 +25,8 @@ export class Shutdown {
   private deadline: Promise<void> = Promise.resolve();
   private deadlineTimer: NodeJS.Timeout | undefined;
   private isOverdue = false;
+  /** The labels of the client's jobs and groups that go on during the hooks. */
+  private readonly kept: string[] = [];
 
   constructor(
     @Inject(LatchkeyRuntime) private readonly runtime: LatchkeyRuntime,
@@ -47,21 +49,17 @@ export class Shutdown {
     // On a timer of its own, because a provider's hook may be waiting for a method that ends only when its lock is lost.
     this.deadline = new Promise<void>((resolve) => (this.deadlineTimer = setTimeout(resolve, timeoutMs))).then(() => {
       this.isOverdue = true;
+      const advice = `; if the hook waits for ${this.kept.join(', ')}, set clientJobsAtShutdown: 'stop'`;
       // The client stays open for the hooks that are still to come, if any: Nest 10 and 11 skip them all after one has thrown.
       if (runtime.work.labels.length === 0)
         logger.warn(
-          'shutdownTimeoutMs has passed, but a shutdown hook is slow or has thrown; the client stays open until the last has run',
+          `shutdownTimeoutMs has passed, but a shutdown hook is slow or has thrown; the client stays open until the last has run${this.kept.length > 0 ? advice : ''}`,
         );
       return this.abandonWork();
     });
     runtime.stop();
     const clientJobs = new RunningWork();
-    const core = CORES.get(runtime.client);
-    if (core !== undefined) StartedWork.of(core).shutdown.abort();
-    // Any hook may wait for a provider's run or use its partitions, so stopping them now takes the option.
-    const mode = runtime.options.clientJobsAtShutdown ?? 'keep';
-    const early = mode === 'keep' ? [] : [this.stopClientJobs(mode, clientJobs)];
-    const stopped = Promise.all([runtime.work.settled(), ...early]);
+    const stopped = Promise.all([runtime.work.settled(), this.stopClientJobs(clientJobs)]);
     // Not the whole time: a method may end only when its provider's `onModuleDestroy` tells it to.
     const isLate = (await withTimeout(stopped, timeoutMs / 2)) === TIMED_OUT;
     const labels = [...(isLate ? runtime.work.labels : []), ...clientJobs.labels];
@@ -70,13 +68,19 @@ export class Shutdown {
   }
 
   /** They are kept apart from the decorated methods, so that the deadline does not close the client under a hook that awaits one. */
-  private async stopClientJobs(mode: StopMode, stopping: RunningWork): Promise<void> {
+  private async stopClientJobs(stopping: RunningWork): Promise<void> {
     const core = CORES.get(this.runtime.client);
     if (core === undefined) return;
-    for (const work of StartedWork.of(core).all)
-      stopping
-        .track(work.label, work.stop(mode))
-        .catch((error: unknown) => logFailure(`${work.label} did not stop`, error));
+    const { shutdown, all } = StartedWork.of(core);
+    const mode = this.runtime.options.clientJobsAtShutdown ?? 'keep';
+    shutdown.abort();
+    for (const work of all)
+      // Any hook may wait for a provider's run or use its partitions, so stopping them now takes the option.
+      if (mode === 'keep' && !work.stopsEarly) this.kept.push(work.label);
+      else
+        stopping
+          .track(work.label, work.stop(mode))
+          .catch((error: unknown) => logFailure(`${work.label} did not stop`, error));
     await (mode === 'wait' ? stopping.settled() : core.config.sleeps.outlasts(stopping.settled(), CLIENT_JOBS_WAIT_MS));
   }
 
@@ -94,8 +98,6 @@ export class Shutdown {
   }
 
   private async close(): Promise<void> {
-    await this.drain();
-    if (!this.isOverdue) await Promise.race([this.stopClientJobs('last', new RunningWork()), this.deadline]);
     while (this.runtime.work.labels.length > 0) await this.drain();
     clearTimeout(this.deadlineTimer);
     await this.runtime.client.close();
