@@ -35,7 +35,7 @@ describe('a rolling upgrade under load', { timeout: 600_000 }, () => {
       await cluster.stop('n2');
       cluster.startNode('n2', OLD);
       expect(await cluster.ended('n2')).toBe(4);
-      expect(cluster.output('n2')).toMatch(/written by a newer Latchkey|has format 4/);
+      expect(cluster.output('n2')).toMatch(/written by a newer Latchkey|has format 5/);
     },
   );
 });
