@@ -59,6 +59,14 @@ describe.concurrent.each([
     expect(service.value).toEqual(OLD);
   });
 
+  it('is finished after an undo with the comment of the dashboard', async () => {
+    await using stage = newStage();
+    const { service, run, revision } = await committed(stage, flags);
+    await stage.config('base').set('host', 'old', { comment: `undo revision ${revision}` });
+    await run('undo base --all --wait');
+    expect(service.value).toEqual(OLD);
+  });
+
   it('answers a repeated request as at first, and keeps what was written since', async () => {
     await using stage = newStage();
     const { revision } = await committed(stage, flags);
@@ -130,4 +138,25 @@ it.each(['undo orders', 'set orders/gone 7'])('reports a deleted key that is bac
   await exitsWith(12, stage.plan(files, { flags }));
   await exitsWith(0, stage.sync(files, { flags: ['--overwrite', `${stage.prefix}orders/gone`] }));
   await exitsWith(0, stage.plan(files, { flags }));
+});
+
+it('undoes all of a sync only once its roll-out has ended, and names the other half meanwhile', async () => {
+  await using stage = newStage();
+  const run = (line: string, code = 0): Promise<string> => exitsWith(code, stage.command(line, LAYERS));
+  for (const value of [0, 1])
+    await exitsWith(0, stage.sync({ 'base.yaml': `a: ${value}`, 'orders.yaml': `b: ${value}` }));
+  const service = await stage.serve('shop', ['base', 'orders']);
+  await stage.syncFile('base', 'a: 2', { step: { run: 'slow', index: 0, next: `${stage.prefix}orders` } });
+  expect(await run('undo base --all --dry-run')).toContain('this sync has not written orders');
+  const { rollout } = await stage.syncFile('orders', 'b: 2', {
+    step: { run: 'slow', index: 1 },
+    rollout: { stages: ['100%'], bakeMs: 600_000 },
+  });
+  for (const namespace of ['base', 'orders'])
+    expect(await run(`undo ${namespace} --all`, 5)).toContain('latchkey rollout abort orders');
+  expect(await run('undo base --dry-run')).toContain('this sync has not written orders');
+  expect(await run('undo orders --dry-run')).toContain('a later sync has written base');
+  await rollout?.abort();
+  await run('undo base --all --wait');
+  await expect.poll(() => service.value).toEqual({ a: 1, b: 1 });
 });

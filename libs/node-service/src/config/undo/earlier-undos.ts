@@ -10,7 +10,8 @@ export const undoComment = (revision: number): string => `undo of revision ${rev
 /** The change that this undo, or this series of undos, began with. Any other change is its own origin. */
 function originOf(reader: StateReader, step: Step): Step {
   let origin = step;
-  while (/^undo of revision \d+$/.test(origin.version.comment)) {
+  // The dashboard leaves out the "of".
+  while (/^undo (of )?revision \d+$/.test(origin.version.comment)) {
     const previous = stepBefore(reader, origin);
     if (previous === null) break;
     origin = previous;

@@ -85,8 +85,8 @@ export function* unjoinedSteps(reader: StateReader, change: Change, may: Guard['
   const messages: string[] = [];
   for (const run of new Set(runs.values())) {
     const resumed = yield* resumedAt(reader, run);
-    if (resumed === Infinity) continue;
-    if (run === own)
+    if (resumed === Infinity) messages.push(...unfinished(reader, run, change, may));
+    else if (run === own)
       messages.push(
         `this sync stopped before ${named([run.at(-1)?.next ?? ''], may)}, which another wrote at revision ${resumed}. ${advice}`,
       );
@@ -98,6 +98,19 @@ export function* unjoinedSteps(reader: StateReader, change: Change, may: Guard['
       `if revision ${revision} is from a sync with --rollout, the cluster has no record of the other steps. Revert the commit, or undo each revision that the sync's output lists`,
     );
   return messages.slice(0, MAX_NOTES).map(noteOf);
+}
+
+/** A sync that still runs, or that has stopped and is the latest, has stored only a part of its commit. */
+function unfinished(reader: StateReader, run: SyncRun, { namespace, revision }: Change, may: Guard['may']): string[] {
+  const last = run.at(-1);
+  if (!last?.next || reader.syncRecords.get(last.prefix)?.head.revision !== last.revision) return [];
+  if (run.some((step) => step.revision === revision))
+    return [
+      `this sync has not written ${named([last.next], may)}. If it still runs, stop it, or it will store that part`,
+    ];
+  return last.next === settingKey(namespace) && last.revision > revision
+    ? [`a later sync has written ${stepsText(run, may)}, and that part stays. It has not written ${namespace}`]
+    : [];
 }
 
 /** Latchkey 0.6 records no steps, so this goes by the roll-out, while that is still listed. */
@@ -129,7 +142,7 @@ function* sourcesOf({ claims }: SyncRecord): Steps<readonly string[]> {
 export const stepsText = (run: SyncRun, may: Guard['may']): string =>
   named([...new Set(run.map(({ prefix }) => prefix))], may, run);
 
-function named(prefixes: readonly string[], may: Guard['may'], run?: SyncRun): string {
+export function named(prefixes: readonly string[], may: Guard['may'], run?: SyncRun): string {
   const detailOf = (prefix: string): string =>
     run ? ` (revision ${run.flatMap((step) => (step.prefix === prefix ? step.revision : [])).join(' and ')})` : '';
   const readable = prefixes.filter((prefix) => may({ permission: 'read', range: prefixRange(prefix) }));

@@ -36,7 +36,7 @@ import {
   targetOf,
   type Step,
 } from './past-change.js';
-import { noteOf, stepsText, unjoinedSteps } from './rest-of-commit.js';
+import { named, noteOf, stepsText, unjoinedSteps } from './rest-of-commit.js';
 import { lacksSteps, syncRuns, type SyncRun } from './sync-steps.js';
 
 type Request = RequestOf<'configUndo'>;
@@ -63,6 +63,7 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
     request.revision === undefined ? await scheduler.run(meantChange(reader, last)) : last,
   );
   const run = (await scheduler.run(syncRuns(reader))).get(undone.revision) ?? [];
+  refuseDuringRollout(reader, request, run, call);
   const all: Part[] = [];
   for (const [namespace, steps] of await scheduler.run(stepsByNamespace(reader, undone.revision, run, call)))
     all.push(await partOf(parts, { namespace, dryRun: request.dryRun === true }, steps, call));
@@ -102,6 +103,20 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
     ...warned([], notes()),
     undone,
   };
+}
+
+/** The sync would store its next step after the undo. In the namespace of that step, the last change is the commit before. */
+function refuseDuringRollout(reader: StateReader, request: Request, run: SyncRun, { guard }: RunCall): void {
+  for (const [prefix, { rollout }] of reader.rollouts.running) {
+    const id = rollout.sync?.step?.run;
+    const isAmbiguous = request.revision === undefined && prefix === settingKey(request.namespace);
+    if (id === undefined || (id !== run[0]?.run && !isAmbiguous)) continue;
+    const name = named([prefix], guard.may);
+    throw wireError(
+      'REVISION_MISMATCH',
+      `a sync is still rolling out ${name}; nothing was undone. Stop it with "latchkey rollout abort ${name}". If it has stored other namespaces, then undo one of those with --all`,
+    );
+  }
 }
 
 function checkSizeOfRun({ prefix, writes }: ConfigChangeCommand, run: SyncRun, { guard }: RunCall): void {
