@@ -24,6 +24,8 @@ export type CountedLease = {
   /** Until then, a query waits for the renewal that follows a new TTL, so that it does not miss the extension. */
   awaitsRenewalUntilMs: number;
   checkpointAtMs: number;
+  /** The deadline that this leader gave it at its start, if it existed then. */
+  readonly inheritedDeadlineMs: number | null;
   /** Whether a later leader may count from less than the full TTL. If so, a renewal has to go through the log first. */
   isCheckpointed: boolean;
   /**
@@ -38,14 +40,38 @@ export type CountedLease = {
 /** A checkpoint, or the renewal that undoes those before it. */
 export type Proposed = { readonly lease: CountedLease; readonly command: Command; readonly wasCheckpointed: boolean };
 
+export type LeaseTerms = Pick<CountedLease, 'leaseId' | 'ttlMs' | 'isCheckpointed'> & {
+  readonly remainingMs: number;
+  readonly isInherited?: boolean;
+};
+
+export function countedFrom(nowMs: number, terms: LeaseTerms): CountedLease {
+  const { leaseId, ttlMs, remainingMs, isCheckpointed, isInherited = false } = terms;
+  const deadlineMs = nowMs + remainingMs;
+  return {
+    leaseId,
+    ttlMs,
+    dueMs: deadlineMs,
+    deadlineMs,
+    promisedUntilMs: deadlineMs,
+    awaitsRenewalUntilMs: 0,
+    checkpointAtMs: checkpointTimeMs(nowMs, remainingMs),
+    inheritedDeadlineMs: isInherited ? deadlineMs : null,
+    isCheckpointed,
+    underway: null,
+    isEnding: false,
+  };
+}
+
 export function checkpointTimeMs(nowMs: number, remainingMs: number): number {
   const intervalMs = Math.min(remainingMs / 2, MAX_CHECKPOINT_INTERVAL_MS);
   return intervalMs < MIN_CHECKPOINT_INTERVAL_MS ? Infinity : nowMs + intervalMs;
 }
 
-/** Puts off the first checkpoint since a renewal for as long as any lease goes without one. */
+/** Puts off the first checkpoint since a renewal for as long as any lease goes without one. Takeovers alone must not keep a lease alive. */
 export function postponeCheckpoint(lease: CountedLease): void {
-  if (!lease.isCheckpointed) lease.checkpointAtMs = lease.deadlineMs - lease.ttlMs + MAX_CHECKPOINT_INTERVAL_MS;
+  if (!lease.isCheckpointed && lease.deadlineMs !== lease.inheritedDeadlineMs)
+    lease.checkpointAtMs = lease.deadlineMs - lease.ttlMs + MAX_CHECKPOINT_INTERVAL_MS;
 }
 
 export const nextDueMs = (lease: CountedLease): number => Math.min(lease.deadlineMs, lease.checkpointAtMs);

@@ -214,6 +214,17 @@ describe('a new leader (FAILURE-MODES 40)', () => {
     expect(log.proposed.slice(1)).toMatchObject([{ remainingTtlMs: 20_000 }, { remainingTtlMs: 10_000 }]);
   });
 
+  it('with standbys, ends an abandoned lease although takeovers recur within its TTL', async () => {
+    const { clock, log, lessor, grant, lives } = world(true);
+    grant(LEASE, 10_000);
+    for (const term of [1, 2]) {
+      log.term = term;
+      lessor.start(term);
+      await clock.advance(6_000);
+    }
+    expect(lives()).toBe(false);
+  });
+
   it('does so too when the renewal comes while the checkpoint is on its way', async () => {
     const { clock, log, lessor, grant } = world();
     lessor.start(1);

@@ -6,10 +6,12 @@ import {
   begin,
   beginCheckpoint,
   checkpointTimeMs,
+  countedFrom,
   nextDueMs,
   postponeCheckpoint,
   retime,
   type CountedLease,
+  type LeaseTerms,
   type Proposed,
 } from './counted-lease.js';
 import { DueQueue } from './due-queue.js';
@@ -173,6 +175,7 @@ export class Lessor {
           ttlMs,
           remainingMs: remainingTtlMs ?? ttlMs,
           isCheckpointed: remainingTtlMs !== null,
+          isInherited: true,
         });
       }
       yield 1;
@@ -235,30 +238,9 @@ export class Lessor {
     });
   }
 
-  private count(
-    run: Run,
-    {
-      leaseId,
-      ttlMs,
-      remainingMs,
-      isCheckpointed,
-    }: Pick<CountedLease, 'leaseId' | 'ttlMs' | 'isCheckpointed'> & { readonly remainingMs: number },
-  ): void {
-    const nowMs = this.options.clock.nowMs();
-    const deadlineMs = nowMs + remainingMs;
-    const lease: CountedLease = {
-      leaseId,
-      ttlMs,
-      dueMs: deadlineMs,
-      deadlineMs,
-      promisedUntilMs: deadlineMs,
-      awaitsRenewalUntilMs: 0,
-      checkpointAtMs: checkpointTimeMs(nowMs, remainingMs),
-      isCheckpointed,
-      underway: null,
-      isEnding: false,
-    };
-    run.leases.set(leaseId, lease);
+  private count(run: Run, terms: LeaseTerms): void {
+    const lease = countedFrom(this.options.clock.nowMs(), terms);
+    run.leases.set(lease.leaseId, lease);
     schedule(run, lease);
   }
 
