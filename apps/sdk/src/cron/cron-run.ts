@@ -130,8 +130,7 @@ export class CronRun {
     const call = (): Promise<void> => this.#call(event.fireTime);
     const failure = await failureOf(observeCronRun(event, () => !isFinished(end()), call));
     const isLogged = outcomeOf(end()) === 'timedOut' && failure?.error === this.#abort.signal.reason;
-    const what = `${job.name} ${isFinished(end()) ? 'failed' : 'was interrupted'}`;
-    if (failure && !isLogged) logError(host.log, what, failure.error, mask);
+    if (failure && !isLogged) logError(host.log, `${job.name} failed`, failure.error, mask);
     this.#watching.abort();
     // A save that is still in flight must not bring back the checkpoint that a success deletes.
     if (this.stored.saves) await this.stored.saves;

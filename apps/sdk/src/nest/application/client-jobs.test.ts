@@ -94,7 +94,7 @@ it.each([
   expect(/has passed.*billing.*feeds.*clientJobsAtShutdown/.test(logged.join())).toBe(isNamed);
 });
 
-it('by default, does not repeat a run that throws during a slow hook, and logs it as interrupted', async () => {
+it('by default, does not repeat a run that throws during a slow hook, and logs its error as 0.6 does', async () => {
   const error = vi.spyOn(logger, 'error');
   const pool = new AbortController();
   const work = vi.fn<() => Promise<void>>(() =>
@@ -110,7 +110,7 @@ it('by default, does not repeat a run that throws during a slow hook, and logs i
   for (let steps = 0; steps < 5; steps += 1) await pass(2_000);
   await closed;
   expect([work.mock.calls.length, await outcomes()]).toEqual([1, ['interrupted']]);
-  expect(String(error.mock.calls)).toContain('billing was interrupted: Error: closed');
+  expect(String(error.mock.calls)).toContain('billing failed: Error: closed');
 });
 
 it('repeats a run whose pool onModuleDestroy has closed', async () => {
