@@ -1,4 +1,5 @@
 import type { Server } from 'node:http';
+import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 import {
   factsOf,
@@ -108,11 +109,12 @@ export class Candidate implements CandidateNode {
     const { early } = node.app.get<NodeService>(NODE_SERVICE);
     try {
       await this.parts.copies.prepare(this.parts.id, async (store) => {
+        const before = performance.eventLoopUtilization();
         if (this.parts.failedLoads.allowsRenewals) await early.begin(store);
         if (early.loading === null) return;
         this.renewingServer = node.app.getHttpServer();
         this.parts.onRenewing();
-        await early.headStart();
+        await early.headStart(performance.eventLoopUtilization(before).active);
       });
       await node.start();
       while (!this.isStopped && isReplaying(node.clusterNode)) await setTimeout(REPLAY_POLL_MS);

@@ -61,13 +61,13 @@ describe('a renewal during a load', () => {
 });
 
 it.for([
-  { readMs: 50, isRenewed: false, waitMs: 0 },
-  { readMs: 900, isRenewed: true, waitMs: 10 },
-  { readMs: 900, isRenewed: false, waitMs: 3_000 },
-])('the load gives renewals a head start: %j', async ({ readMs, isRenewed, waitMs }) => {
-  const { early, clock, rounds, renew } = await begun(readMs);
+  { busyMs: 50, isRenewed: false, waitMs: 0 },
+  { busyMs: 900, isRenewed: true, waitMs: 10 },
+  { busyMs: 900, isRenewed: false, waitMs: 3_000 },
+])('the load gives renewals a head start: %j', async ({ busyMs, isRenewed, waitMs }) => {
+  const { early, clock, rounds, renew } = await begun(900);
   const startMs = clock.nowMs();
-  const waited = early.headStart().then(() => clock.nowMs() - startMs);
+  const waited = early.headStart(busyMs).then(() => clock.nowMs() - startMs);
   if (isRenewed) void renew();
   await setImmediate();
   rounds[0]?.resolve();

@@ -18,7 +18,6 @@ import { wireError } from '../wire/wire-error.js';
 type Run = {
   readonly store: StorePreview;
   readonly preview: LeasePreview;
-  readonly readMs: number;
   /** The leases that could be renewed here, and have not been yet. */
   readonly silent: Set<LeaseId>;
   queueKeys: Promise<void> | null;
@@ -31,8 +30,8 @@ type IsAllowed = (needs: readonly Need[]) => boolean;
 
 /** A log entry takes about a microsecond to decode for this many bytes. */
 const BYTES_PER_WORK = 32;
-/** The time that the preview took measures how slow this process is: a fast one needs none. The limit covers two attempts of an SDK to connect. */
-const HEAD_START = { fastReadMs: 150, perReadMs: 6, maxMs: 3_000, pollMs: 10 };
+/** A fast process needs none. The limit covers two attempts of an SDK to connect. */
+const HEAD_START = { fastMs: 100, perBusyMs: 6, maxMs: 3_000, pollMs: 10 };
 
 /**
  * Acknowledges renewals while a sole voter loads its store. It writes and counts nothing: whichever process leads next
@@ -62,7 +61,7 @@ export class EarlyRenewals {
       const silent = new Set(preview.renewable());
       if (preview.reader.leaseCount === 0) return store.close();
       const readMs = Math.round(this.clock.nowMs() - startedAtMs);
-      this.run = { store, preview, readMs, silent, queueKeys: null, lastRound: Promise.resolve(true), nextRound: null };
+      this.run = { store, preview, silent, queueKeys: null, lastRound: Promise.resolve(true), nextRound: null };
       this.loading = new Promise((resolve) => (this.endLoading = resolve));
       this.logger.info('renewing leases while the store loads', { readMs });
     } catch (error) {
@@ -71,12 +70,14 @@ export class EarlyRenewals {
     }
   }
 
-  /** Lets the clients reconnect before the load takes the CPU. An SDK gives up a handshake after a second. */
-  async headStart(): Promise<void> {
+  /**
+   * Lets the clients reconnect before the load takes the CPU. An SDK gives up a handshake after a second.
+   * @param busyMs how long `begin` kept the thread busy. Waits for a distant database or a full pool do not make a process slow
+   */
+  async headStart(busyMs: number): Promise<void> {
     const { run, clock } = this;
     if (run === null) return;
-    const endMs =
-      clock.nowMs() + Math.min(HEAD_START.maxMs, HEAD_START.perReadMs * (run.readMs - HEAD_START.fastReadMs));
+    const endMs = clock.nowMs() + Math.min(HEAD_START.maxMs, HEAD_START.perBusyMs * (busyMs - HEAD_START.fastMs));
     while (run.silent.size > 0 && clock.nowMs() < endMs)
       await new Promise<void>((resolve) => void clock.setTimer(HEAD_START.pollMs, resolve));
   }
