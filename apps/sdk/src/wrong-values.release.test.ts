@@ -22,21 +22,25 @@ beforeEach(async () => {
   return () => rm(FILE, { force: true });
 });
 
+async function asTimePasses<Result>(work: Promise<Result>): Promise<Result> {
+  const state = { isSettled: false };
+  void Promise.allSettled([work]).then(() => (state.isSettled = true));
+  await setImmediate();
+  while (!state.isSettled) await Promise.all([cluster.advanceTime(STEP_MS), setImmediate()]);
+  return work;
+}
+
 /** Calls a method of a new subject, and uses the result. */
 async function outcomeOf(subject: Subject, method: string, args: readonly unknown[]) {
   const client = await cluster.connect();
-  const target = await subject.open(client, cluster, method);
+  const target = await asTimePasses(Promise.resolve(subject.open(client, cluster, method)));
   vi.mocked(warnOnce).mockClear();
-  const outcome: { isSettled: boolean; error?: unknown } = { isSettled: false };
+  const outcome: { error?: unknown } = {};
   const call = async (): Promise<unknown> => {
     const result = Reflect.apply(Reflect.get(target, method), target, args);
     return subject.use?.[method] === undefined ? result : subject.use[method](result, client);
   };
-  void call()
-    .catch((error: unknown) => (outcome.error = error))
-    .finally(() => (outcome.isSettled = true));
-  await setImmediate();
-  while (!outcome.isSettled) await Promise.all([cluster.advanceTime(STEP_MS), setImmediate()]);
+  await asTimePasses(call()).catch((error: unknown) => (outcome.error = error));
   const result = { error: outcome.error, warnings: vi.mocked(warnOnce).mock.calls.map(([, text]) => text) };
   await client.close();
   return result;

@@ -18,7 +18,7 @@ async function rotatingDatabase() {
     url,
     nextUrl: next.href,
     rotate: () => queryOnce(adminUrl, `ALTER ROLE ${next.username} PASSWORD 'rotated'`),
-    endSessions: () => queryOnce(superuserUrl, sessions),
+    endSessions: (purpose = '') => queryOnce(superuserUrl, `${sessions} AND application_name LIKE '%${purpose}'`),
   };
 }
 
@@ -44,10 +44,13 @@ it.each(['true', 'false'])('follows the password in the file, with LATCHKEY_STAN
 
 it('ends a process that only a restart can give the password, but not while it serves', async () => {
   const { url, rotate, endSessions } = await rotatingDatabase();
-  // Each scrub tries to log in.
   const active = await PairProcess.start(url, { LATCHKEY_VERIFY_INTERVAL_MS: '1000' });
   const standby = await PairProcess.start(url);
   await rotate();
+  // Each scrub then tries to log in.
+  await endSessions('verify');
+  // Unasked, a standby tries a login only every 5 minutes.
+  await expect.poll(async () => (await fetch(`${active.url}/v1/cluster`)).text()).toContain('"canTakeOver":false');
   expect((await standby.program.ended).code).toBe(DATABASE_EXIT_CODE);
   expect(standby.program.stderr).toMatch(/password authentication failed.*restart this process/);
   expect(await active.statusOf('/readyz')).toBe(200);

@@ -20,7 +20,7 @@ describe('simulated standbys behind a pooler', () => {
 
   it.for(
     outsideGate([
-      ['pooled-owner-awaited', 'oneServes'],
+      ['pooled-owner-awaited', 'promptTakeover'],
       ['pooled-process-never-leaves', 'oneServes'],
     ] as const),
   )('kill the mutant %s', async ([mutant, invariant], { signal }) => {

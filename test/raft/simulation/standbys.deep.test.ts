@@ -59,7 +59,7 @@ describe('simulated standbys', () => {
       ['former-state-discarded', 4, 'harmlessTakeover'],
       ['cut-off-owner-keeps-clients', 700, 'promptTakeover'],
       ['slow-database-taken-for-a-hang', 5600, 'neededTakeovers'],
-      ['timeout-taken-for-a-crash', 2600, 'neededTakeovers'],
+      ['timeout-taken-for-a-crash', 16_100, 'neededTakeovers'],
     ] as const),
   )('kill the mutant %s', async ([mutant, first, invariant], { signal }) => {
     const sweep = `--profile standbys --seeds ${first}..${first + 59} --seconds 340 --jobs 1 --stop`;
