@@ -216,11 +216,13 @@ export class StandbyHost {
     node.access.cutUntilMs = this.roster.cutUntilMs;
     this.nodes.add(node);
     const { early } = node.service;
+    const startMs = this.context.world.nowMs;
     try {
       await early.begin(simulatedPreview(node.access));
       if (early.loading !== null) void probeRenewals(this.context, node);
       if (this.front.mode === 'hold') this.follow({ type: 'hold' });
-      await early.headStart();
+      // Virtual work takes no time, so a slow read stands in for a busy thread.
+      await early.headStart(this.context.world.nowMs - startMs);
       await this.sleep(this.context.restoreMs);
       await node.service.start();
       while (!candidate.isStopped && isReplaying(node)) await this.sleep(REPLAY_POLL_MS);

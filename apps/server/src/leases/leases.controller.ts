@@ -68,7 +68,7 @@ export class LeasesController {
     @IdParam() id: string,
     @JsonBody() { ttlMs }: LeaseTtlBody,
     @IdempotencyKey() idempotencyKey?: string,
-  ): Promise<ResultOf<'leaseRetime'>> {
+  ): Promise<Omit<ResultOf<'leaseRetime'>, 'unlogged'>> {
     return requests.execute('leaseRetime', { id, ttlMs }, { idempotencyKey });
   }
 
