@@ -64,6 +64,10 @@ describe('simulated cron jobs and runOnce', () => {
     expect(warn.mock.calls).toEqual([]);
   });
 
+  it.for(outsideGate([920_507]))('keep the checkpoint through a replaced run that succeeds: seed %i', async (seed) => {
+    expect((await simulate({ profile: 'jobs', seed, seconds: 200 })).violation).toBeNull();
+  });
+
   it.for(['nightly', 'jobs'] as const)('give the same trace for the same seed of %s', async (profile) => {
     const options = { seed: 3, seconds: profile === 'jobs' ? 15 : 100, profile };
     expect((await simulate(options)).traceHash).toBe((await simulate(options)).traceHash);

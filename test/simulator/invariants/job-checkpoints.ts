@@ -36,7 +36,9 @@ export class JobCheckpoints {
     const index = this.stored.findLastIndex(({ fireMs }) => fireMs === run.fireMs);
     const last = this.stored[index];
     const isRemoved = !runs.some(({ token }) => token === last?.token);
-    const isDone = successes.some(({ fireMs, token }) => fireMs === run.fireMs && token >= (last?.token ?? 0));
+    // The checkpoint passes to each run that resumes it, and the late success of a replaced run leaves it there.
+    const owner = runs.findLast((each) => this.allowed.get(each)?.[0] === last) ?? last;
+    const isDone = successes.some(({ fireMs, token }) => fireMs === run.fireMs && token >= (owner?.token ?? 0));
     const newer = new Set(this.stored.slice(index).map(({ fireMs }) => fireMs));
     if (isRemoved || isDone) this.allowed.set(run, [undefined]);
     else this.allowed.set(run, newer.size < PROMISED.checkpoints ? [last] : [last, undefined]);
