@@ -83,6 +83,7 @@ export const FRONT_WRITE_CASES: readonly LimitCase[] = [
     name: 'http-namespace',
     drives: [
       'POST /v1/config/{}/rollback',
+      'POST /v1/config/{}/-/undo',
       'POST /v1/secrets/reencrypt',
       'PUT /v1/config/{}/-/retention',
       'POST /v1/config/{}/-/purge',
@@ -96,7 +97,8 @@ export const FRONT_WRITE_CASES: readonly LimitCase[] = [
       const { revision } = await caller.http<{ revision: number }>('GET /v1/status');
       await changeSettings(caller, 'app', size, 'y'.repeat(100));
       return async () => {
-        await caller.http('POST /v1/config/{app}/rollback', { revision });
+        const rollback = await caller.http<{ revision: number }>('POST /v1/config/{app}/rollback', { revision });
+        await caller.http('POST /v1/config/{app}/-/undo', { revision: rollback.revision });
         await caller.http('POST /v1/secrets/reencrypt');
         await caller.http('PUT /v1/config/{app}/-/retention', { versions: 2 });
         await caller.http('POST /v1/config/{app}/-/purge', {});
