@@ -10,7 +10,7 @@ import { watchUncaughtErrors } from '../partitions/uncaught-errors.js';
 import type { Hold, JobScope } from './client-adapter.js';
 import type { CronContext } from './cron-definition.js';
 import type { StoredRun } from './job-storage.js';
-import { step, type RunEffect, type RunEvent, type RunState } from './run-machine.js';
+import { endOf, step, type RunEffect, type RunEvent, type RunState } from './run-machine.js';
 
 /** How long a run without its lock waits for its outcome to be stored, so that `close()` does not come first. */
 const OUTCOME_WAIT_MS = 2_000;
@@ -125,8 +125,7 @@ export class CronRun {
   async #callAndStore(): Promise<boolean> {
     const { host, job, mask } = this.scope;
     const event = { name: job.name, fireTime: new Date(this.state.fireTimeMs) };
-    // A subscriber of the channel may never call the function.
-    const end = (): RunEnd => this.state.end ?? { outcome: 'failed' };
+    const end = (): RunEnd => this.state.end ?? endOf('skippedBySubscriber');
     const call = (): Promise<void> => this.#call(event.fireTime);
     const failure = await failureOf(observeCronRun(event, () => !isFinished(end()), call));
     const isLogged = outcomeOf(end()) === 'timedOut' && failure?.error === this.#abort.signal.reason;

@@ -6,6 +6,7 @@ import { CronRun } from './cron-run.js';
 import { decide, type Decision, type Start } from './decision.js';
 import type { StoredRun } from './job-storage.js';
 import { MissedRuns, timeOf } from './missed-runs.js';
+import { endOf } from './run-machine.js';
 
 const REST_MS = 1_000;
 
@@ -85,7 +86,7 @@ export class CronTurns {
       if (!host.areProvidersUp) throw host.stopping.reason;
     } catch (error) {
       this.misses.report(fireTimeMs, error);
-      void stored.end({ outcome: 'interrupted', interruptedBy: host.stopping.aborted ? 'stop' : 'lostLock' }, error);
+      void stored.end(endOf('startCutShort', host.stopping.aborted ? { stop: 'stop' } : {}), error);
       return 'pending';
     }
     const run = new CronRun(this.scope, hold, stored, fireTimeMs);

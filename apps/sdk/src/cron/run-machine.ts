@@ -29,6 +29,7 @@ export type RunState = Readonly<{
 
 type Timer = 'timeout' | 'releaseIsOld' | keyof typeof GRACE_MS;
 type Settled = 'returned' | 'threw' | 'threwBeforeStop';
+type Uncalled = 'startCutShort' | 'givenUp' | 'skippedBySubscriber';
 type Notice = 'uncaught' | 'shutdown' | 'stopping' | 'closing' | 'saving' | 'saveRefused' | 'lockEnded' | 'wanted';
 
 /** Each event carries the facts that others own, so the order in which they report a change does not matter. */
@@ -88,14 +89,16 @@ export function step(run: RunState, event: RunEvent): Step {
     case 'returned':
     case 'threw':
     case 'threwBeforeStop':
-      return detach({ ...run, end: endOf(run, event) });
+      return detach({ ...run, end: endOf(event.type, run, event.lock) });
   }
 }
 
-/** A function may return only because its signal aborted, and may throw only because a shutdown has closed its pool. */
-function endOf({ timedOutAtMs, stop, isHandedOver, isSaveRefused }: RunState, { type, lock }: RunEvent): RunEnd {
+/** Decides every end that a replica stores. */
+export function endOf(type: Settled | Uncalled, run: Partial<RunState> = {}, lock?: RunEvent['lock']): RunEnd {
+  const { timedOutAtMs, stop, isHandedOver, isSaveRefused } = run;
   if (timedOutAtMs !== undefined) return { outcome: 'failed', timedOutAtMs };
-  if (lock === 'lost' || isSaveRefused || isHandedOver || (stop && type === 'threw'))
+  // A function may return only because its signal aborted, and may throw only because a shutdown has closed its pool.
+  if (type === 'startCutShort' || lock === 'lost' || isSaveRefused || isHandedOver || (stop && type === 'threw'))
     return { outcome: 'interrupted', interruptedBy: stop ?? 'lostLock' };
   return { outcome: type === 'returned' ? 'succeeded' : 'failed' };
 }

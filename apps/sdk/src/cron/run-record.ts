@@ -17,6 +17,7 @@ import type { StoredRun } from './job-storage.js';
 import { timeOf } from './missed-runs.js';
 import { afterWrites, checkpointKey, endChange, resumesCheckpoint, startChange } from './record-changes.js';
 import { withRetry } from './retries.js';
+import { endOf } from './run-machine.js';
 
 const RETRY_DELAY_MS = 1_000;
 
@@ -93,8 +94,7 @@ export class RunRecord implements StoredRun {
       .commit(view, startChange(view, start, this.#record), whileHeld(hold))
       .catch((error: unknown) => {
         // If the start was stored, it must not look like a crash.
-        if (hasCode(error, 'OUTCOME_UNKNOWN'))
-          void this.#store(this.#ended({ outcome: 'interrupted', interruptedBy: 'lostLock' }, error), null);
+        if (hasCode(error, 'OUTCOME_UNKNOWN')) void this.#store(this.#ended(endOf('startCutShort'), error), null);
         throw error;
       });
     if (started === null) return null;
@@ -108,7 +108,7 @@ export class RunRecord implements StoredRun {
     const { host, job } = this.store;
     const why = `its run was interrupted ${MAX_INTERRUPTIONS} times in a row without a new checkpoint`;
     const end = { endedAtMs: unfinished.endedAtMs ?? host.clock.nowMs(), error: `given up: ${why}` };
-    const change = endChange(this.view, this.start.slot, { ...unfinished, ...end, outcome: 'failed' });
+    const change = endChange(this.view, this.start.slot, { ...unfinished, ...end, ...endOf('givenUp') });
     if (change !== null && (await this.store.commit(this.view, change, whileHeld(this.hold))) !== null)
       host.log.error(
         `${job.name} gives up on ${timeOf(unfinished.fireTimeMs)}: ${why}. Check whether the run makes its process restart, as by failing a liveness probe`,
