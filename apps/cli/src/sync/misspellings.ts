@@ -122,8 +122,9 @@ export function mayBeAnotherWord(one: Place, other: Place): boolean {
   const [oldWords, newWords] = [wordsOf(one.path), wordsOf(other.path)];
   const [gone, come] = [without(oldWords, newWords), without(newWords, oldWords)];
   const letters = (word: string): string => word.split('').sort().join('');
-  if (gone === '' || come === '' || gone.length > MAX_SHORT_WORD_LETTERS || letters(gone) === letters(come))
-    return false;
+  if (gone === '' || come === '' || letters(gone) === letters(come)) return false;
+  // A longer word that only ends alike, as `entries` and `retries` do, is no evidence either.
+  if (gone.length > MAX_SHORT_WORD_LETTERS) return gone[0] !== come[0] && editDistance(gone, come) > 1;
   return gone[0] !== come[0] || (gone.length === come.length && !isDeepStrictEqual(one.value, other.value));
 }
 
