@@ -67,6 +67,17 @@ describe('taking back a commit of two files', () => {
     expect((await stage.command('undo base --all', LAYERS)).text).toContain('history of orders was cut');
     expect(await stage.config('base').get('host')).toMatchObject({ revision });
   });
+
+  it.each(['user', 'added'])('--all says how to go on after later edits of %s', async (key) => {
+    await using stage = newStage();
+    const { service } = await committed(stage);
+    for (const value of ['first', 'second']) await stage.config('orders').set(key, value);
+    const text = await exitsWith(5, stage.command('undo base --all', LAYERS));
+    const [, before, flag] = /back to revision (\d+), and repeat this with (--revision \d+)/.exec(text) ?? [];
+    await exitsWith(0, stage.command(`rollback orders/${key} --to ${before}`, LAYERS));
+    await exitsWith(0, stage.command(`undo base --all --wait ${flag}`, LAYERS));
+    expect(service.value).toEqual(OLD);
+  });
 });
 
 it.each([false, true])('tells both repositories of a switch in a later layer (narrow tokens: %s)', async (isNarrow) => {

@@ -108,11 +108,7 @@ export const notKept = ({ compactRevision }: StateReader, message: string): Wire
 export const hasChangedSince = (reader: StateReader, { version, ifRevision }: Step): boolean =>
   (reader.get(version.key)?.modRevision ?? 0) !== ifRevision;
 
-export function overtaken(
-  { revision }: RecordedChange,
-  step: Step | undefined,
-  nameOf: (key: Key) => string = withinNamespace,
-): WireError {
-  const subject = step === undefined ? 'a setting' : nameOf(step.version.key);
+export function overtaken({ revision }: RecordedChange, step: Step | undefined): WireError {
+  const subject = step === undefined ? 'a setting' : withinNamespace(step.version.key);
   return wireError('REVISION_MISMATCH', `${subject} has changed since revision ${revision}; nothing was undone`);
 }

@@ -5,6 +5,7 @@ import {
   warned,
   type ConfigNote,
   type ConfigWarning,
+  type RecordedChange,
   type RequestOf,
   type ResultOf,
   type WireDifference,
@@ -85,13 +86,13 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
       : [noteOf(`revision ${undone.revision} is undone already. To revert an undo, give its --revision`), ...unjoined];
   const { revision } = reader;
   if (request.dryRun === true) {
-    if (changedSince() !== undefined) throw overtaken(undone, changedSince(), settingPath);
+    if (changedSince() !== undefined) throw editedSince(undone, changedSince());
     await parts.proposer.rehearse(command);
     return { revision, ...(await scheduler.run(described(parts, all, 'foreseen'))), ...warned([], notes()), undone };
   }
   const outcome = await untilUndisturbed(() => commit(parts, command, call.origin)).catch((error: unknown) => {
     const isOvertaken = error instanceof WireError && error.body.code === 'REVISION_MISMATCH';
-    throw isOvertaken ? overtaken(undone, changedSince(), settingPath) : error;
+    throw isOvertaken ? editedSince(undone, changedSince()) : error;
   });
   // A repeated request reports what its first attempt wrote.
   if (outcome.count > 0 && outcome.revision <= revision)
@@ -103,6 +104,15 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
     ...warned([], notes()),
     undone,
   };
+}
+
+function editedSince(undone: RecordedChange, step: Step | undefined): WireError {
+  if (step === undefined) return overtaken(undone, step);
+  const { key, modRevision } = step.version;
+  return wireError(
+    'REVISION_MISMATCH',
+    `${settingPath(key)} has changed since revision ${modRevision}; nothing was undone. To drop that edit too, roll the key back to revision ${modRevision - 1}, and repeat this with --revision ${undone.revision}`,
+  );
 }
 
 /** The sync would store its next step after the undo. In the namespace of that step, the last change is the commit before. */
