@@ -32,7 +32,7 @@ export class ClaimStorage implements JobStorage {
     await this.client.kv.put(keys.claim, timeOf(fireTimeMs), { ifRevision: records.get(keys.claim)?.modRevision ?? 0 });
     const refusal = `the checkpoint was not saved: this replica could not write ${keys.records}`;
     const save = (): Promise<void> => Promise.reject(new PermissionDeniedError(refusal));
-    return { usesCheckpoints: false, save, note: doNothing, end: doNothing };
+    return { save, note: doNothing, end: doNothing };
   }
 }
 

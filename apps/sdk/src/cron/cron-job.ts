@@ -104,7 +104,7 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
       life.abort();
       await (withdrawn ??= turns.scope.presence?.withdraw().then(() => names.delete(name)));
       // A run that stops its own job would wait for itself.
-      if (!enclosingFrames().some(({ entry }) => entry?.parts.name === turns.scope.store.keys.claim)) await running;
+      if (!enclosingFrames().some(({ entry }) => entry?.parts.name === turns.scope.claims.keys.claim)) await running;
     };
     names.add(name);
     await scheduler.prepare().catch(async (error: unknown) => {

@@ -69,7 +69,8 @@ export class CronRun {
     if (isBadNews && this.state.timedOutAtMs === undefined) this.hold.checkSession();
     const lock = this.hold.state();
     const isUnlocked = (type === 'lockEnded' || type === 'releaseIsOld') && this.hold.checkSession();
-    const canMove = this.stored.usesCheckpoints && !this.#abort.signal.aborted && !closing.aborted;
+    const usesCheckpoints = this.stored.saves !== undefined || this.stored.checkpoint !== undefined;
+    const canMove = usesCheckpoints && !this.#abort.signal.aborted && !closing.aborted;
     const [state, ...effects] = step(this.state, { type, nowMs: host.clock.nowMs(), canMove, lock, isUnlocked });
     this.state = state;
     for (const effect of effects) this.#carryOut(effect);

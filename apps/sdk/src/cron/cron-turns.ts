@@ -38,9 +38,9 @@ export class CronTurns {
 
   /** Every replica queues, so that another one takes over if the first dies. */
   take({ firedMs, fireTimeMs, ...limit }: Turn): Promise<Progress> {
-    const { host, store } = this.scope;
+    const { host, claims } = this.scope;
     const options = { ...limit, signal: host.stopping, owner: { fireTime: new Date(fireTimeMs) } };
-    return host.client.lock(store.keys.claim).run((held) => this.#act(holdOf(this.scope, held), firedMs), options);
+    return host.client.lock(claims.keys.claim).run((held) => this.#act(holdOf(this.scope, held), firedMs), options);
   }
 
   /** A shutdown does not wait for a cluster that is out of reach. */

@@ -1,9 +1,8 @@
-import type { CronKeys, JobView, RunEnd } from '@latchkey/job-status';
+import type { JobView, RunEnd } from '@latchkey/job-status';
 import type { HeldEntry } from '../locks/held-entry.js';
 import type { Start } from './decision.js';
 
 export interface JobStorage {
-  readonly keys: CronKeys;
   checkAccess(): Promise<void>;
   /** All records, or only the claim if they are out of reach or if `unlessClaimedMs` is the claimed fire time. */
   read(unlessClaimedMs?: number | null): Promise<JobView>;
@@ -13,8 +12,7 @@ export interface JobStorage {
 
 export interface StoredRun {
   readonly checkpoint?: unknown;
-  readonly usesCheckpoints: boolean;
-  /** Resolves when no save is in flight. */
+  /** Set by the first save. Resolves when no save is in flight. */
   readonly saves?: Promise<unknown> | undefined;
   save(checkpoint: unknown, signal: AbortSignal): Promise<void>;
   /** Stores why the run is about to end, in case its process ends first. Neither this nor `end` rejects. */

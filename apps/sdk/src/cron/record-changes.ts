@@ -75,13 +75,8 @@ export function scheduleChange(view: JobView, { schedules, runsAll }: CronDefini
     const { sinceMs = firstMs, untilMs = null } = before ?? {};
     const returned = untilMs !== null && !hasSchedule(view.schedules, own) && { returnedMs: nowMs };
     // If the job has run under the schedule that replaced this one, a rollback must not add a second run.
-    return {
-      ...before,
-      ...own,
-      sinceMs: claimMs > (untilMs ?? Infinity) ? nowMs : sinceMs,
-      untilMs: null,
-      ...returned,
-    };
+    const hasRunSince = claimMs > (untilMs ?? Infinity);
+    return { ...before, ...own, sinceMs: hasRunSince ? nowMs : sinceMs, untilMs: null, ...returned };
   });
   const former = known
     .filter((each) => !hasSchedule(current, each))

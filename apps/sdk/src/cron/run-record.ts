@@ -77,10 +77,6 @@ export class RunRecord implements StoredRun {
     };
   }
 
-  get usesCheckpoints(): boolean {
-    return this.saves !== undefined || this.checkpoint !== undefined;
-  }
-
   async begin(): Promise<this | null> {
     const { view, start, store, hold } = this;
     const { kv } = store.claims.client;
@@ -94,7 +90,7 @@ export class RunRecord implements StoredRun {
       .commit(view, startChange(view, start, this.#record), whileHeld(hold))
       .catch((error: unknown) => {
         // If the start was stored, it must not look like a crash.
-        if (hasCode(error, 'OUTCOME_UNKNOWN')) void this.#store(this.#ended(endOf('startCutShort'), error), null);
+        if (hasCode(error, 'OUTCOME_UNKNOWN')) void this.end(endOf('startCutShort'), error, null);
         throw error;
       });
     if (started === null) return null;
@@ -151,15 +147,12 @@ export class RunRecord implements StoredRun {
     } while (await core.config.sleeps.sleep(RETRY_DELAY_MS));
   }
 
-  end(end: RunEnd, error: unknown): Promise<void> {
+  end(end: RunEnd, error: unknown, known: JobView | null = this.view): Promise<void> {
+    const { core, host, job } = this.store;
     this.hold.signal.removeEventListener('abort', this.#noteRelease);
-    return this.#store(withRetry(this.#ended(end, error), this.store.job, this.store.host.log), this.view);
-  }
-
-  #ended(end: RunEnd, error: unknown): CronRunRecord {
-    const { core, host } = this.store;
     const text = error === undefined ? null : storedError(core, error);
-    return { ...this.#record, ...end, endedAtMs: host.clock.nowMs(), error: text };
+    const record = { ...this.#record, ...end, endedAtMs: host.clock.nowMs(), error: text };
+    return this.#store(withRetry(record, job, host.log), known);
   }
 
   /** It retries through an outage, because a run without an outcome counts as crashed. */

@@ -1,9 +1,8 @@
 import { STALLED_LABEL, type InstanceInfo } from '@latchkey/contracts';
-import { codeOf } from '../control-store.js';
 import { rangeOf, readAll, type KeyRecord, type RangeReader } from '../key-reader.js';
 import { factsOf, type JobFacts } from './job-facts.js';
 import { problemsOf, type JobProblem } from './job-problems.js';
-import { isJob, jobOf, readLiveness, viewOf, type JobView } from './job-view.js';
+import { isJob, jobOf, nullIfDenied, readLiveness, viewOf, type JobView } from './job-view.js';
 import { Ledger } from './ledger.js';
 
 export type JobStatus = JobFacts & {
@@ -52,16 +51,8 @@ export async function readJobs(
 export async function readJobStatus(source: JobSource, view: JobView, nowMs: number): Promise<JobStatus> {
   const ledger = new Ledger(view, await readLiveness(source.read, view));
   const isHeld = ledger.running.some(({ fencingToken }) => fencingToken !== view.releasedToken);
-  return statusOf(ledger, nowMs, isHeld ? await readStall(source, view.keys.claim) : null);
-}
-
-async function readStall({ inspectLock }: JobSource, lock: string): Promise<number | null> {
-  try {
-    return Date.parse((await inspectLock(lock)).holders[0]?.instance?.labels[STALLED_LABEL] ?? '') || null;
-  } catch (error) {
-    if (codeOf(error) === 'PERMISSION_DENIED') return null;
-    throw error;
-  }
+  const lock = isHeld ? await source.inspectLock(view.keys.claim).catch(nullIfDenied) : null;
+  return statusOf(ledger, nowMs, Date.parse(lock?.holders[0]?.instance?.labels[STALLED_LABEL] ?? '') || null);
 }
 
 export function statusOf(ledger: Ledger, nowMs: number, stalledSinceMs: number | null): JobStatus {

@@ -115,11 +115,12 @@ export type IsAlive = (run: CronRunRecord) => boolean;
 export async function readLiveness(read: RangeReader, view: JobView): Promise<IsAlive> {
   const { keys, run, extra, releasedToken, revision } = view;
   if (run?.outcome !== 'running' && extra?.outcome !== 'running') return () => false;
-  try {
-    const holder = (await readHolders(read, keys.claim, revision)).get(keys.claim);
-    return ({ fencingToken }) => fencingToken === holder?.fencingToken || fencingToken === releasedToken;
-  } catch (error) {
-    if (codeOf(error) === 'PERMISSION_DENIED') return () => true;
-    throw error;
-  }
+  const holders = await readHolders(read, keys.claim, revision).catch(nullIfDenied);
+  const tokens = [holders?.get(keys.claim)?.fencingToken, releasedToken];
+  return ({ fencingToken }) => holders === null || tokens.includes(fencingToken);
+}
+
+export function nullIfDenied(error: unknown): null {
+  if (codeOf(error) === 'PERMISSION_DENIED') return null;
+  throw error;
 }

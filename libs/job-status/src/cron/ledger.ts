@@ -95,11 +95,8 @@ export class Ledger {
   /** A transaction that holds while the summary, the history and the `unchanged` keys are as the view has them. */
   change(unchanged: readonly string[], writes: readonly KeyWrite[]): KeyChange {
     const { keys, records } = this.view;
-    const revisions = [...unchanged, keys.summary, keys.history].map((key) => [
-      key,
-      records.get(key)?.modRevision ?? 0,
-    ]);
-    return { ifRevisions: Object.fromEntries(revisions), writes };
+    const read = [...unchanged, keys.summary, keys.history];
+    return { ifRevisions: Object.fromEntries(read.map((key) => [key, records.get(key)?.modRevision ?? 0])), writes };
   }
 
   /** The last fire time that has a run or an entry. */

@@ -68,7 +68,7 @@ export async function runJob(
   const request: CronRequestRecord = { ...by, fireTimeMs: readFireTime(options.fireTime, by.atMs) };
   options.signal?.throwIfAborted();
   const { view, revision: id } = await changeJob(store, name, (ledger) => {
-    const refusal = whyRefused(ledger, by.atMs) ?? whyNeedless(ledger, request);
+    const refusal = whyNoReplicaCan(ledger, by.atMs) ?? whyNeedless(ledger, request);
     if (refusal !== null) throw new ControlError('CONFLICT', `${name} was not run: ${refusal}`);
     return [{ key: ledger.view.keys.request, value: JSON.stringify(request), isLeased: true }];
   });
@@ -86,20 +86,16 @@ export async function runJob(
 
 const isStuck = (ledger: Ledger, nowMs: number): boolean => factsOf(ledger, nowMs).stuckSinceMs !== null;
 
-function whyRefused(ledger: Ledger, nowMs: number): string | null {
-  const earlier = ledger.view.request ?? ledger.running.find(({ request }) => request)?.request;
-  const busy = earlier && `${earlier.author} asked for a run at ${timeText(earlier.atMs)}, which has not ended`;
-  return whyNoReplicaCan(ledger, nowMs) ?? busy ?? null;
-}
-
-/** The caller has probably seen the interruption, and would repeat the fire time just after it has succeeded. */
 function whyNeedless({ view, runs, running }: Ledger, { fireTimeMs, atMs }: CronRequestRecord): string | null {
+  const earlier = view.request ?? running.find(({ request }) => request)?.request;
+  if (earlier) return `${earlier.author} asked for a run at ${timeText(earlier.atMs)}, which has not ended`;
   const wantedMs = fireTimeMs ?? defaultFireMs(view, atMs);
   const [oldestMs = 0, ...later] = runsAll(view) ? backlogOf(view, atMs) : [];
   if (wantedMs !== null && later.includes(wantedMs))
     return `${timeText(wantedMs)} waits for its turn, and would run twice; the oldest that waits is ${timeText(oldestMs)}`;
   const run = running.find((each) => each.fireTimeMs === wantedMs);
   if (run === undefined || !runs.some((each) => each.fireTimeMs === wantedMs)) return null;
+  // The caller has probably seen the interruption, and would repeat the fire time just after it has succeeded.
   return `a replica is resuming ${timeText(run.fireTimeMs)} already; wait for its outcome`;
 }
 
