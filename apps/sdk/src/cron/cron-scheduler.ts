@@ -18,7 +18,7 @@ export class CronScheduler {
   readonly #follower: RecordFollower | undefined;
   #lastReadMs = -Infinity;
   #isChecked = false;
-  #recovery: Promise<unknown> | null = null;
+  #isRecovering = false;
 
   constructor(
     private readonly host: CronHost,
@@ -96,8 +96,10 @@ export class CronScheduler {
 
   /** Runs a recovery in the background, so that each fire time that is missed meanwhile is logged. */
   #recover(recovery: () => Promise<void>): void {
+    if (this.#isRecovering) return;
+    this.#isRecovering = true;
     // It fails only when the client is closed, which the next fire time reports.
-    this.#recovery ??= Promise.allSettled([recovery()]).then(() => (this.#recovery = null));
+    void Promise.allSettled([recovery()]).then(() => (this.#isRecovering = false));
   }
 
   async #fireWithRetries(fireMs: number): Promise<void> {
