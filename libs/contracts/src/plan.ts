@@ -49,7 +49,7 @@ export type ConfigWarning = {
  * - `OLD_NAMESPACE`: a new folder's file has no readers, and services read its keys from another namespace.
  * - `PART_OF_COMMIT`: an undo or rollback leaves what the same commit changed in other namespaces.
  * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
- * - `HIDES_EDIT`: a file would hide a hand edit or a secret of another layer. Only older CLIs get it.
+ * - `HIDES_EDIT`: an undo, or with older CLIs a file, hides a hand edit or a secret of another layer.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
  * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that is stored.
  */

@@ -25,7 +25,7 @@ export const useUndoAllPlan = (path: string, revision: number): UseQueryResult<P
   });
 
 export const commitNotes = (notes: readonly ConfigNote[] = []): readonly ConfigNote[] =>
-  notes.filter(({ code }) => code === 'PART_OF_COMMIT');
+  notes.filter(({ code }) => code === 'PART_OF_COMMIT' || code === 'HIDES_EDIT');
 
 /** `staying` has the paths that the chosen undo leaves. `error` is why the node could not plan an undo of all. */
 type Props = { readonly staying: readonly string[]; readonly error: Error | null };

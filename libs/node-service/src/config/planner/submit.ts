@@ -20,8 +20,7 @@ import { changesAt } from '../snapshots.js';
 import { Review, type SettingsWrite } from './review.js';
 import type { Write } from './shadows.js';
 import { noteAbout } from './warning-text.js';
-import { isSecretSide } from '../../secrets/marked-change.js';
-import { maskedChanges } from '../../secrets/masked-changes.js';
+import { endedSecrets, maskedChanges } from '../../secrets/masked-changes.js';
 import { copiesAfterWrites } from '../../secrets/similar-names/plain-copies.js';
 
 /** A change that has been computed from the present settings. */
@@ -60,10 +59,7 @@ export async function submit(parts: ConfigParts, submission: Submission): Promis
   const copies = await scheduler.share(
     copiesAfterWrites({ ...parts, namespace, may: submission.call.guard.may }, writes),
   );
-  // Both sides are masked, so the diff does not show this.
-  const ended = result.changes
-    .filter(({ before, after }) => isSecretSide(before) && after !== null && !isSecretSide(after))
-    .map(({ key }) => key);
+  const ended = endedSecrets(result.changes);
   return {
     ...result,
     changes,

@@ -6,12 +6,13 @@ import { isSame } from '../sync/json-values.js';
 import { lastStep, type Step } from './past-change.js';
 
 export const undoComment = (revision: number): string => `undo of revision ${revision}`;
+/** The dashboard leaves out the "of". */
+export const isUndoComment = (comment: string): boolean => /^undo (of )?revision \d+$/.test(comment);
 
 /** The change that this undo, or this series of undos, began with. Any other change is its own origin. */
 function originOf(reader: StateReader, step: Step): Step {
   let origin = step;
-  // The dashboard leaves out the "of".
-  while (/^undo (of )?revision \d+$/.test(origin.version.comment)) {
+  while (isUndoComment(origin.version.comment)) {
     const previous = stepBefore(reader, origin);
     if (previous === null) break;
     origin = previous;
@@ -55,9 +56,8 @@ function syncTakenBack(reader: StateReader, step: Step): number | undefined {
   return isEarlier ? previous.modRevision : undefined;
 }
 
-/** A setting that only undos have written since counts as unchanged. */
+/** A setting that has the step's value again counts as unchanged, whatever was written in between. */
 export function despiteUndos(reader: StateReader, step: Step): Step {
   const last = lastStep(reader.configHistory.versions(step.version.key), Infinity) ?? step;
-  const isUnchanged = isSame(last.version.value, step.version.value) && originOf(reader, last).version === step.version;
-  return isUnchanged ? { ...step, ifRevision: last.ifRevision } : step;
+  return isSame(last.version.value, step.version.value) ? { ...step, ifRevision: last.ifRevision } : step;
 }

@@ -1,11 +1,19 @@
 // Names what stays of a commit of several files when one namespace goes back. These are notes, so a strict write still passes.
 import { warned, type ConfigDiffResult, type ConfigNote, type RequestOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { isSyncComment, key as toKey, prefixRange, type StateReader, type SyncRecord } from '@latchkey/state-machine';
+import {
+  isSyncComment,
+  key as toKey,
+  prefixRange,
+  type Key,
+  type StateReader,
+  type SyncRecord,
+} from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { keysWithHistory } from '../../kv/pages.js';
 import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
 import { settingKey } from '../config-command.js';
+import { isSame } from '../sync/json-values.js';
 import { lastStep } from './past-change.js';
 import { mayHaveForgotten, resumedAt, syncRuns, type SyncRun } from './sync-steps.js';
 
@@ -29,13 +37,15 @@ export function* restOfCommits(
   for (const revision of [...revisions].sort((one, other) => other - one))
     for (const step of runs.get(revision) ?? [{ revision }]) commits.set(step.revision, revision);
   const staying = new Map<number, Set<string>>();
-  for (const prefix of [...reader.syncRecords.keys()].sort())
+  for (const prefix of [...reader.syncRecords.keys()].sort()) {
+    const mayRead = may({ permission: 'read', range: prefixRange(prefix) });
     for (const key of keysWithHistory(reader, prefix)) {
-      const revision = lastStep(reader.configHistory.versions(key), Infinity)?.version.modRevision ?? 0;
+      const revision = stayingRevision(reader, key, commits, mayRead);
       const commit = prefix === own && revisions.has(revision) ? undefined : commits.get(revision);
       if (commit !== undefined) staying.set(commit, (staying.get(commit) ?? new Set<string>()).add(prefix));
-      yield 2;
+      yield 4;
     }
+  }
   const first = [...revisions].reduce((one, other) => Math.min(one, other));
   // An undo is refused once a key has gone back further than its own change.
   const adviceFor = (revision: number): string =>
@@ -54,6 +64,25 @@ export function* restOfCommits(
     ...notes,
     ...(yield* unjoinedSteps(reader, { namespace, revision: first, isJoint: staying.has(first) }, may)),
   ];
+}
+
+/**
+ * The last of those revisions that changed the key, or 0 if it has its value from before them.
+ * @param mayRead otherwise no values are compared, because the result would confirm a guess
+ */
+function stayingRevision(
+  reader: StateReader,
+  key: Key,
+  commits: ReadonlyMap<number, number>,
+  mayRead: boolean,
+): number {
+  const versions = reader.configHistory.versions(key);
+  const steps = versions
+    .flatMap(({ modRevision }) => (commits.has(modRevision) ? (lastStep(versions, modRevision) ?? []) : []))
+    .filter(({ version }) => commits.has(version.modRevision));
+  const before = steps[0]?.before;
+  const isBack = mayRead && before !== undefined && isSame(reader.get(key)?.value ?? null, before);
+  return isBack ? 0 : (steps.at(-1)?.version.modRevision ?? 0);
 }
 
 /** Adds those notes to the result of a rollback. */
@@ -130,7 +159,7 @@ function* mayBeStep(reader: StateReader, { namespace, revision }: Change): Steps
   return false;
 }
 
-function* sourcesOf({ claims }: SyncRecord): Steps<readonly string[]> {
+export function* sourcesOf({ claims }: SyncRecord): Steps<readonly string[]> {
   const sources = new Set<string>();
   for (const list of claims.values()) {
     for (const { source } of list) sources.add(source);

@@ -15,7 +15,7 @@ import { CONFIG_PREFIX, prefixRange, type ConfigChangeCommand, type StateReader 
 import { throwIfDenied } from '../../auth/denials.js';
 import { keysWithHistory } from '../../kv/pages.js';
 import type { RunCall } from '../../requests/handler.js';
-import { maskedChanges } from '../../secrets/masked-changes.js';
+import { endedSecrets, maskedChanges } from '../../secrets/masked-changes.js';
 import { settingPath } from '../../secrets/secret-sealer.js';
 import { checkSize } from '../../secrets/secret-writes.js';
 import { bytesOfText } from '../../wire/key-text.js';
@@ -24,9 +24,11 @@ import { changeCommandOf, settingKey } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
 import { commandOf } from '../planner/planned-change.js';
 import { Review } from '../planner/review.js';
+import { noteAbout } from '../planner/warning-text.js';
 import { withinNamespace } from '../schema-checker.js';
 import { changesAt, differences, snapshotAt } from '../snapshots.js';
 import { despiteUndos, meantChange, undoComment } from './earlier-undos.js';
+import { hiddenEdits } from './hidden-edits.js';
 import {
   hasChangedSince,
   lastStep,
@@ -37,10 +39,11 @@ import {
   targetOf,
   type Step,
 } from './past-change.js';
-import { named, noteOf, stepsText, unjoinedSteps } from './rest-of-commit.js';
+import { named, noteOf, sourcesOf, stepsText, unjoinedSteps } from './rest-of-commit.js';
 import { lacksSteps, syncRuns, type SyncRun } from './sync-steps.js';
 
 type Request = RequestOf<'configUndo'>;
+type Change = { readonly run: SyncRun; readonly revision: number };
 
 /** What the undo does in one namespace. */
 type Part = {
@@ -64,7 +67,7 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
     request.revision === undefined ? await scheduler.run(meantChange(reader, last)) : last,
   );
   const run = (await scheduler.run(syncRuns(reader))).get(undone.revision) ?? [];
-  refuseDuringRollout(reader, request, run, call);
+  await scheduler.run(refuseDuringRollout(reader, request, { run, revision: undone.revision }, call));
   const all: Part[] = [];
   for (const [namespace, steps] of await scheduler.run(stepsByNamespace(reader, undone.revision, run, call)))
     all.push(await partOf(parts, { namespace, dryRun: request.dryRun === true }, steps, call));
@@ -80,9 +83,10 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
     all.flatMap(({ open }) => open).find((step) => hasChangedSince(reader, step));
   const change = { namespace: request.namespace, revision: undone.revision, isJoint: all.length > 1 };
   const unjoined = await scheduler.run(unjoinedSteps(reader, change, call.guard.may));
+  const effects = await scheduler.run(unseenEffects(reader, all, undone.revision, call));
   const notes = (): readonly ConfigNote[] =>
     all.some(({ changes }) => changes.length > 0)
-      ? unjoined
+      ? [...effects, ...unjoined]
       : [noteOf(`revision ${undone.revision} is undone already. To revert an undo, give its --revision`), ...unjoined];
   const { revision } = reader;
   if (request.dryRun === true) {
@@ -115,16 +119,30 @@ function editedSince(undone: RecordedChange, step: Step | undefined): WireError 
   );
 }
 
-/** The sync would store its next step after the undo. In the namespace of that step, the last change is the commit before. */
-function refuseDuringRollout(reader: StateReader, request: Request, run: SyncRun, { guard }: RunCall): void {
+/**
+ * The sync would store its next step after the undo. And in each namespace that it has yet to write, the last change is the
+ * commit before, so the caller must say if that is meant.
+ */
+function* refuseDuringRollout(reader: StateReader, request: Request, change: Change, { guard }: RunCall): Steps {
+  const own = settingKey(request.namespace);
+  const record = reader.syncRecords.get(own);
+  const sources = record === undefined ? [] : yield* sourcesOf(record);
   for (const [prefix, { rollout }] of reader.rollouts.running) {
-    const id = rollout.sync?.step?.run;
-    const isAmbiguous = request.revision === undefined && prefix === settingKey(request.namespace);
-    if (id === undefined || (id !== run[0]?.run && !isAmbiguous)) continue;
+    const { sync } = rollout;
+    if (!sync?.step) continue;
+    const isUndone = sync.step.run === change.run[0]?.run;
+    // Teams can share the unnamed source, and only their grants tell them apart.
+    const isOwnTeam = sync.source !== '' || guard.may({ permission: 'read', range: prefixRange(prefix) });
+    const mayWriteHere = prefix === own || sync.step.next === own || (isOwnTeam && sources.includes(sync.source));
+    const isAmbiguous = request.revision === undefined && mayWriteHere;
+    if (!isUndone && !isAmbiguous) continue;
     const name = named([prefix], guard.may);
+    const other = isUndone
+      ? ''
+      : `. To undo the last stored change of ${request.namespace} instead, add --revision ${change.revision}`;
     throw wireError(
       'REVISION_MISMATCH',
-      `a sync is still rolling out ${name}; nothing was undone. Stop it with "latchkey rollout abort ${name}". If it has stored other namespaces, then undo one of those with --all`,
+      `a sync is still rolling out ${name}; nothing was undone. Stop it with "latchkey rollout abort ${name}". If it has stored other namespaces, then undo one of those with --all${other}`,
     );
   }
 }
@@ -198,6 +216,22 @@ async function partOf(parts: ConfigParts, request: Request, steps: readonly Step
       guard.may,
     ),
   };
+}
+
+function* unseenEffects(
+  reader: StateReader,
+  all: readonly Part[],
+  revision: number,
+  { guard }: RunCall,
+): Steps<readonly ConfigNote[]> {
+  const notes: ConfigNote[] = [];
+  for (const { namespace, changes } of all) {
+    const pathOf = (key: string): string => `${namespace}/${key}`;
+    notes.push(...noteAbout('SECRET_ENDED', endedSecrets(changes).map(pathOf)));
+    for (const note of yield* hiddenEdits(reader, { namespace, changes, revision }, guard.may))
+      notes.push({ ...note, keys: note.keys.map(pathOf) });
+  }
+  return notes;
 }
 
 function* described(

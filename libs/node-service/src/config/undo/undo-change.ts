@@ -6,6 +6,7 @@ import type { ConfigParts } from '../config-parts.js';
 import { applyPlan } from '../planner/planned-change.js';
 import { withinNamespace } from '../schema-checker.js';
 import { undoComment } from './earlier-undos.js';
+import { hiddenEdits } from './hidden-edits.js';
 import { hasChangedSince, overtaken, recordedChange, stepsOfChange, targetOf, type Step } from './past-change.js';
 import { restOfCommits } from './rest-of-commit.js';
 
@@ -44,7 +45,9 @@ export async function undoChange(
     const rest = await schedulerOf(clock).run(
       restOfCommits(reader, request.namespace, new Set([undone.revision]), call.guard.may),
     );
-    return { ...result, ...warned([], [...(result.notes ?? []), ...rest]), undone };
+    const undo = { namespace: request.namespace, revision: undone.revision, changes: result.changes };
+    const hidden = await schedulerOf(clock).run(hiddenEdits(reader, undo, call.guard.may));
+    return { ...result, ...warned([], [...(result.notes ?? []), ...hidden, ...rest]), undone };
   } catch (error) {
     throw error instanceof WireError && error.body.code === 'REVISION_MISMATCH'
       ? overtaken(undone, changedSince())
