@@ -71,3 +71,20 @@ it('says that a secret becomes plain text', async () => {
   const notice = 'key: changes from a secret to plain text';
   for (const line of ['undo base --dry-run', 'undo base --all']) expect(await run(stage, line)).toContain(notice);
 });
+
+it('does not advise dropping a later sync or undo as if it were a hand edit', async () => {
+  await using stage = newStage();
+  for (const [a, b] of [
+    [1, 1],
+    [2, 2],
+    [3, 2],
+  ])
+    await exitsWith(0, stage.sync({ 'base.yaml': `a: ${a}`, 'orders.yaml': `b: ${b}` }));
+  const text = await run(stage, 'undo orders --all', 5);
+  const [, advice = ''] = /A later sync wrote it.*latchkey config (.*)/.exec(text) ?? [];
+  expect(text).not.toContain('roll the key back');
+  await run(stage, advice);
+  expect(await stage.config('base').get('a')).toMatchObject({ value: 2 });
+  await run(stage, 'undo orders --all');
+  expect(await run(stage, 'undo base --all', 5)).toContain('An undo wrote it');
+});

@@ -11,7 +11,13 @@ import {
   type WireDifference,
 } from '@latchkey/contracts';
 import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
-import { CONFIG_PREFIX, prefixRange, type ConfigChangeCommand, type StateReader } from '@latchkey/state-machine';
+import {
+  CONFIG_PREFIX,
+  isSyncComment,
+  prefixRange,
+  type ConfigChangeCommand,
+  type StateReader,
+} from '@latchkey/state-machine';
 import { throwIfDenied } from '../../auth/denials.js';
 import { keysWithHistory } from '../../kv/pages.js';
 import type { RunCall } from '../../requests/handler.js';
@@ -27,7 +33,7 @@ import { Review } from '../planner/review.js';
 import { noteAbout } from '../planner/warning-text.js';
 import { withinNamespace } from '../schema-checker.js';
 import { changesAt, differences, snapshotAt } from '../snapshots.js';
-import { despiteUndos, meantChange, undoComment } from './earlier-undos.js';
+import { despiteUndos, isUndoComment, meantChange, undoComment } from './earlier-undos.js';
 import { hiddenEdits } from './hidden-edits.js';
 import {
   hasChangedSince,
@@ -90,13 +96,13 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
       : [noteOf(`revision ${undone.revision} is undone already. To revert an undo, give its --revision`), ...unjoined];
   const { revision } = reader;
   if (request.dryRun === true) {
-    if (changedSince() !== undefined) throw editedSince(undone, changedSince());
+    if (changedSince() !== undefined) throw editedSince(reader, undone, changedSince());
     await parts.proposer.rehearse(command);
     return { revision, ...(await scheduler.run(described(parts, all, 'foreseen'))), ...warned([], notes()), undone };
   }
   const outcome = await untilUndisturbed(() => commit(parts, command, call.origin)).catch((error: unknown) => {
     const isOvertaken = error instanceof WireError && error.body.code === 'REVISION_MISMATCH';
-    throw isOvertaken ? editedSince(undone, changedSince()) : error;
+    throw isOvertaken ? editedSince(reader, undone, changedSince()) : error;
   });
   // A repeated request reports what its first attempt wrote.
   if (outcome.count > 0 && outcome.revision <= revision)
@@ -110,12 +116,18 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
   };
 }
 
-function editedSince(undone: RecordedChange, step: Step | undefined): WireError {
+function editedSince(reader: StateReader, undone: RecordedChange, step: Step | undefined): WireError {
   if (step === undefined) return overtaken(undone, step);
   const { key, modRevision } = step.version;
-  return wireError(
-    'REVISION_MISMATCH',
-    `${settingPath(key)} has changed since revision ${modRevision}; nothing was undone. To drop that edit too, roll the key back to revision ${modRevision - 1}, and repeat this with --revision ${undone.revision}`,
+  const path = settingPath(key);
+  const refusal = (advice: string): WireError =>
+    wireError('REVISION_MISMATCH', `${path} has changed since revision ${modRevision}; nothing was undone. ${advice}`);
+  const last = (lastStep(reader.configHistory.versions(key), Infinity) ?? step).version;
+  if (isUndoComment(last.comment)) return refusal(`An undo wrote it at revision ${last.modRevision}; see its history`);
+  return refusal(
+    isSyncComment(last.comment)
+      ? `A later sync wrote it. To undo that one: latchkey config undo ${path.split('/')[0]} --revision ${last.modRevision} --all`
+      : `To drop that edit too, roll the key back to revision ${modRevision - 1}, and repeat this with --revision ${undone.revision}`,
   );
 }
 
