@@ -39,6 +39,18 @@ export const ADVANCE_COUNTER = `
 export const RELEASE_COUNTER = `SELECT setval(name, 1) FROM ${COUNTERS} WHERE stamp = ${stampOf('$1::integer')}`;
 
 /**
+ * SQL for the grants that let each reader of the roster read the counters. Any deploy can add a counter, and `pg_dump`
+ * fails on a sequence that its role cannot read.
+ */
+const MISSING_GRANTS = `
+  SELECT format('GRANT SELECT ON SEQUENCE %s TO %s', counter.oid::regclass, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END)
+  FROM pg_class AS counter, LATERAL (
+    SELECT grantee, privilege_type FROM aclexplode((SELECT relacl FROM pg_class WHERE oid = '${PROCESS_TABLE}'::regclass))
+    EXCEPT SELECT grantee, privilege_type FROM aclexplode(relacl)) AS missing
+  WHERE relnamespace = '${SCHEMA}'::regnamespace AND relkind = 'S' AND relname ~ '^${PREFIX}'
+    AND privilege_type = 'SELECT' AND grantee <> relowner AND pg_has_role(relowner, 'USAGE')`;
+
+/**
  * Statements that list a process and give it a counter: the one that it had, a free one or a new one. Send them as one
  * message, so that a process that freezes cannot keep the lock.
  * @param publish writes the row with this key
@@ -51,6 +63,7 @@ export function takeCounter(key: number, publish: string): string {
     DECLARE
       own jsonb := (SELECT entry -> 'contact' FROM ${PROCESS_TABLE} WHERE heartbeat_key = ${key} LIMIT 1);
       taken text;
+      missing_grant text;
     BEGIN
       IF own IS NULL THEN RETURN; END IF;
       SELECT name INTO taken FROM ${COUNTERS} LEFT JOIN ${PROCESS_TABLE} ON stamp = ${stampOf('heartbeat_key')}
@@ -63,6 +76,7 @@ export function takeCounter(key: number, publish: string): string {
         EXECUTE format('CREATE SEQUENCE %1$s; ALTER SEQUENCE %1$s OWNER TO %2$s; ALTER SEQUENCE %1$s OWNED BY ${PROCESS_TABLE}.heartbeat_key',
                        taken, (SELECT relowner::regrole FROM pg_class WHERE oid = '${PROCESS_TABLE}'::regclass));
       END IF;
+      FOR missing_grant IN ${MISSING_GRANTS} LOOP EXECUTE missing_grant; END LOOP;
       PERFORM setval(taken, ${stampOf(`${key}::bigint`)} * ${HALF} + ${NOW});
     END $$`;
 }
