@@ -2,6 +2,7 @@ import { CLAIM_MUTANTS } from './claim-mutants.mjs';
 import { COPY_MUTANTS } from './copy-mutants.mjs';
 import { CRON_MUTANTS } from './cron-mutants.mjs';
 import { EMBEDDED_STORE_MUTANTS } from './embedded-store-mutants.mjs';
+import { FENCING_MUTANTS } from './fencing-mutants.mjs';
 import { SDK_MUTANTS } from './sdk-mutants.mjs';
 import { TIMED_MUTANTS } from './timed-mutants.mjs';
 import { JOB_MUTANTS } from './job-mutants.mjs';
@@ -20,6 +21,7 @@ const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
  * The suite must fail with each of them. Sources of the mistakes: FAILURE-MODES and the Raft paper.
  */
 export const MUTANTS = [
+  ...FENCING_MUTANTS,
   ...EMBEDDED_STORE_MUTANTS,
   ...SDK_MUTANTS,
   ...TIMED_MUTANTS,

@@ -146,7 +146,7 @@ describe.each(Object.entries(POOLS))('fencedWrite on %s with a callback that dec
   it('keeps a later holder out, until the time limit', async () => {
     const [pool, later] = [await source(3), await database.client()];
     holdTimeLimit();
-    await fencedWrite(pool, fence(1), async () => {
+    const write = fencedWrite(pool, fence(1), async () => {
       const raised = later.query(fenceSql(fence(2)));
       while ((await database.sessions(`wait_event_type = 'Lock'`)) === 0);
       await insert(pool, 'fenced');
@@ -154,6 +154,7 @@ describe.each(Object.entries(POOLS))('fencedWrite on %s with a callback that dec
       vi.advanceTimersByTime(2_000);
       await raised;
     });
+    await expect(write).rejects.toThrow(StaleFencingTokenError);
   });
 
   it('gives a wrapper a fenced transaction, also after the pool has needed the first', async () => {

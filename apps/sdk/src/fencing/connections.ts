@@ -1,5 +1,6 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import type { SqlRunner } from './sql-runner.js';
+import { TransactionEnd } from './transaction-end.js';
 import { warnOfOpenTransaction } from './transaction-state.js';
 
 /** What `fencedWrite` passes to its callback: a client for a `pg` pool, an `EntityManager` for a TypeORM `DataSource` or `Repository`, and otherwise its first argument. */
@@ -13,7 +14,12 @@ export type FencedClient<Sql> = Sql extends {
     ? Manager
     : Sql;
 
-export type Transaction = { commit(): Promise<unknown>; rollback(): Promise<unknown> };
+export type Transaction = {
+  /** Whether it is part of a transaction that was open already. */
+  readonly isInherited: boolean;
+  commit(): Promise<unknown>;
+  rollback(): Promise<unknown>;
+};
 
 export type Connection = {
   /** Runs the SDK's statements, and identifies the connection. */
@@ -24,12 +30,16 @@ export type Connection = {
   readonly isAssumed: boolean;
   /** @param isNested whether an enclosing `fencedWrite` has a transaction on this connection */
   begin(isNested: boolean): Promise<Transaction>;
+  /** For a pool's connection: whether its transaction is known to have ended. */
+  readonly isUnfenced?: () => boolean;
 };
+
+type Pooled = Connection & { release(isBroken: boolean): unknown };
 
 export type Pool = {
   /** The same for all objects that stand for one pool. */
   readonly identity: object;
-  take(): Promise<Connection & { release(isBroken: boolean): unknown }>;
+  take(): Promise<Pooled>;
   hasWaiters(): boolean;
 };
 
@@ -43,6 +53,7 @@ type PgPool = SqlRunner & { readonly waitingCount: number; connect(): Promise<Pg
 type QueryRunner = SqlRunner & {
   readonly manager: EntityManager;
   readonly isTransactionActive: boolean;
+  connect?(): Promise<unknown>;
   startTransaction(): Promise<void>;
   commitTransaction(): Promise<void>;
   rollbackTransaction(): Promise<void>;
@@ -83,7 +94,25 @@ function pgPool(pool: PgPool): Pool {
         client.off('error', ignore);
         client.release(isBroken);
       };
-      return { ...plainConnection(client), release };
+      return watched({ ...plainConnection(client), release }, () => client);
+    },
+  };
+}
+
+/** Watches the `pg` client under `connection`, from BEGIN until the release. */
+function watched(connection: Pooled, pgClient: () => unknown): Pooled {
+  const end = new TransactionEnd();
+  return {
+    ...connection,
+    isUnfenced: end.isUnfenced,
+    async begin(isNested) {
+      const transaction = await connection.begin(isNested);
+      if (!isNested) end.watch(await pgClient());
+      return transaction;
+    },
+    release(isBroken) {
+      end.stop();
+      return connection.release(isBroken);
     },
   };
 }
@@ -99,12 +128,13 @@ function plainConnection(sql: SqlRunner & Pick<PgClient, 'getTransactionStatus'>
       if (isNested) {
         await sql.query('SAVEPOINT latchkey_fence');
         const commit = (): Promise<unknown> => send('RELEASE SAVEPOINT latchkey_fence');
-        return { commit, rollback: () => send('ROLLBACK TO SAVEPOINT latchkey_fence').then(commit) };
+        return { isInherited: true, commit, rollback: () => send('ROLLBACK TO SAVEPOINT latchkey_fence').then(commit) };
       }
       // A savepoint would lose the writes of a program that sends its own BEGIN, and relies on this COMMIT.
-      if (sql.getTransactionStatus?.() === 'T') warnOfOpenTransaction();
+      const isInherited = sql.getTransactionStatus?.() === 'T';
+      if (isInherited) warnOfOpenTransaction();
       await sql.query('BEGIN');
-      return { commit: () => send('COMMIT'), rollback: () => send('ROLLBACK') };
+      return { isInherited, commit: () => send('COMMIT'), rollback: () => send('ROLLBACK') };
     },
   };
 }
@@ -128,7 +158,8 @@ function typeOrmPool(dataSource: DataSource): Pool {
     hasWaiters: () => dataSource.driver.master?.waitingCount !== 0,
     take() {
       const runner = dataSource.createQueryRunner();
-      return Promise.resolve({ ...typeOrmConnection(runner, runner.manager), release: () => runner.release() });
+      const connection: Pooled = { ...typeOrmConnection(runner, runner.manager), release: () => runner.release() };
+      return Promise.resolve(watched(connection, () => runner.connect?.()));
     },
   };
 }
@@ -152,6 +183,7 @@ function typeOrmConnection(runner: QueryRunner, client: SqlRunner): Connection {
         if (isOutermost && runner.isTransactionActive) await end(step);
       };
       return {
+        isInherited: !isOutermost,
         commit: () => end(() => runner.commitTransaction()),
         rollback: () => end(() => runner.rollbackTransaction()),
       };

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { errorChain, hasSqlState } from './error-chain.js';
-import { raiseFenceSql, StaleFencingTokenError, type Fence } from './fence-guard.js';
+import { raiseFenceSql, StaleFencingTokenError, type Fence } from './fence-check.js';
 
 /** The SQLSTATE of a refusal. Neither Postgres nor the SQL standard uses the class LK. */
 const STALE_SQL_STATE = 'LKF01';

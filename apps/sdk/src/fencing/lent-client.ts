@@ -1,11 +1,21 @@
+import timers from 'node:timers';
+import { warnOnce } from '../option-warnings.js';
+import type { Connection } from './connections.js';
+import { checkAgain, type Fence } from './fence-check.js';
 import type { SqlRunner } from './sql-runner.js';
+import { isInFailedTransaction } from './transaction-state.js';
+
+// Captured at import, so that a test's fake timers do not hide the warning.
+const { setImmediate } = timers;
 
 /** The state of a connection that the callback of `fencedWrite` has borrowed from a pool. */
 export type Loan = {
   isUsed: boolean;
   hasEnded: boolean;
-  /** Set once the connection has gone back unused. It gives the client of a new transaction. */
-  replace?: () => Promise<SqlRunner>;
+  /** Null to send the statement at once. Otherwise it waits, and goes to the client that this resolves to. */
+  beforeStatement: (client: SqlRunner, statement: unknown) => Promise<SqlRunner> | null;
+  /** Called before another member of the client is read. */
+  beforeAccess?: () => void;
 };
 
 const originals = new WeakMap<object, SqlRunner>();
@@ -13,23 +23,61 @@ const originals = new WeakMap<object, SqlRunner>();
 /** The client that `sql` stands for if it is lent, and otherwise `sql`. */
 export const originalOf = (sql: SqlRunner): SqlRunner => originals.get(sql) ?? sql;
 
+/** A loan that checks the fence before each statement, once the callback has ended the transaction. */
+export function newLoan(connection: Connection, fence: Fence): Loan {
+  const check = (): Promise<void> =>
+    checkAgain(connection.sql, fence).catch((error: unknown) => {
+      // A failed transaction writes nothing, and must be able to roll back.
+      if (!isInFailedTransaction(error)) throw error;
+    });
+  return {
+    isUsed: false,
+    hasEnded: false,
+    beforeStatement(client, statement) {
+      // `query` must return a cursor or stream at once, so only the check at the commit covers those.
+      const needsCheck = connection.isUnfenced?.() === true && !isIdle(client) && !('submit' in Object(statement));
+      return needsCheck ? check().then(() => client) : null;
+    },
+  };
+}
+
+/** Ends the loan when `write` has ended, and warns if it was of no use. */
+export async function duringLoan<Result>(loan: Loan, write: () => Promise<Result>): Promise<Result> {
+  // A callback that ends in this turn of the event loop has awaited no write.
+  let hasWaited = false;
+  setImmediate(() => (hasWaited = true));
+  try {
+    return await write();
+  } finally {
+    loan.hasEnded = true;
+    if (hasWaited && !loan.isUsed)
+      warnOnce(
+        'LATCHKEY_FENCE_UNUSED_CONNECTION',
+        'the callback of fencedWrite() did not use the connection that it was given. If it wrote through the pool, those writes are outside the transaction: they are not rolled back, and the fence may not protect them. Write through the parameter: fencedWrite(pool, fence, (client) => …)',
+      );
+  }
+}
+
 /** The client, except that it records its use, cannot be released, and refuses statements once the loan has ended. */
 export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlRunner>()): SqlRunner {
   const send = (to: SqlRunner, args: Parameters<SqlRunner['query']>): unknown =>
-    loan.hasEnded || isIdle(to) ? refuse(args) : to.query(...args);
+    loan.hasEnded || isIdle(to) ? refuse(args, endedError()) : to.query(...args);
   const own = {
-    query: (...args: Parameters<SqlRunner['query']>): unknown =>
-      loan.hasEnded || !loan.replace ? send(client, args) : loan.replace().then((fresh) => send(fresh, args)),
+    query: (...args: Parameters<SqlRunner['query']>): unknown => {
+      const ready = loan.hasEnded ? null : loan.beforeStatement(client, args[0]);
+      if (ready === null) return send(client, args);
+      return ready.then(
+        (to) => send(to, args),
+        (error: unknown) => refuse(args, error),
+      );
+    },
     release: (): Promise<void> => Promise.resolve(),
   };
   const proxy = new Proxy(client, {
     get(_, name): unknown {
       loan.isUsed = true;
       if (Object.hasOwn(own, name)) return Reflect.get(own, name);
-      if (loan.replace)
-        throw new Error(
-          'the connection went back to the pool. Declare it as a parameter of the callback: (client) => …',
-        );
+      loan.beforeAccess?.();
       const value = Reflect.get(client, name);
       // TypeORM's repositories and query builders reach the connection through these two.
       const leadsToConnection = value && (name === 'queryRunner' || name === 'manager');
@@ -43,17 +91,19 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
   return proxy;
 }
 
-/** Whether `pg` has seen the transaction end, as it does when a library commits or rolls back inside the callback. */
+/** Whether `pg` 8.21 or later has seen the transaction end, as it does when a library commits or rolls back inside the callback. */
 const isIdle = (client: SqlRunner): boolean => Object(client).getTransactionStatus?.() === 'I';
 
 /** Fails a call of `query` in each form that `pg` has: with a callback, with a cursor or stream, or for a promise. */
-function refuse(args: readonly unknown[]): unknown {
-  const error = new Error(
-    'the statement was not sent: the transaction of fencedWrite() has ended. Await every statement in the callback, and begin no transaction there',
-  );
+function refuse(args: readonly unknown[], error: unknown): unknown {
   const { callback, submit } = Object(args[0]);
   const report = [callback, ...args].findLast((each) => typeof each === 'function');
   if (report !== undefined) return process.nextTick(report, error);
   if (submit !== undefined) throw error;
   return Promise.reject(error);
 }
+
+const endedError = (): Error =>
+  new Error(
+    'the statement was not sent: the transaction of fencedWrite() has ended. Await every statement in the callback, and begin no transaction there',
+  );

@@ -27,23 +27,20 @@ export async function fenceTransactionId(sql: SqlRunner): Promise<string | null>
 
 /**
  * Call it before COMMIT, to which Postgres responds without an error even if it rolls back, or has nothing to commit.
- * @param mayRollBack whether a rollback by the callback only causes a warning
- * @returns false if `sql` now runs outside the transaction `id`, although that is still open
- * @throws if the transaction has failed or was rolled back
+ * @returns `current` if `sql` runs in the transaction `id`. Otherwise `committed`, `aborted`, `in progress` on another connection, or anything else if unknown
+ * @throws if the current transaction has failed
  */
-export async function checkBeforeCommit(sql: SqlRunner, id: string | null, mayRollBack: boolean): Promise<boolean> {
+export function transactionState(sql: SqlRunner, id: string | null): Promise<string | null> {
   const text =
     id === null
       ? 'SELECT 1'
       : `SELECT CASE WHEN txid_current_if_assigned() = ${id} THEN 'current' ELSE txid_status(${id}) END AS state`;
-  const state = await selectText(sql, text).catch((error: unknown) => {
-    throw hasSqlState(error, IN_FAILED_TRANSACTION) ? swallowedError() : error;
+  return selectText(sql, text).catch((error: unknown) => {
+    throw isInFailedTransaction(error) ? swallowedError() : error;
   });
-  if (state === 'aborted' && !mayRollBack)
-    throw new Error('the transaction was rolled back before `write` returned, so any later write had no fence');
-  if (state === 'aborted' || state === 'committed') warnOfNoTransaction();
-  return state !== 'in progress';
 }
+
+export const isInFailedTransaction = (error: unknown): boolean => hasSqlState(error, IN_FAILED_TRANSACTION);
 
 export const swallowedError = (): Error =>
   new Error('nothing was written: a statement had failed, and `write` did not throw its error');
@@ -55,7 +52,7 @@ export function warnOfOpenTransaction(): void {
   );
 }
 
-function warnOfNoTransaction(): void {
+export function warnOfNoTransaction(): void {
   warnOnce(
     'LATCHKEY_FENCE_OUTSIDE_TRANSACTION',
     'a fence was checked outside a transaction, or its transaction ended early, so it does not protect the writes that follow. Check it and write in one transaction',

@@ -1,0 +1,86 @@
+// @module-tag postgres
+import pg from 'pg';
+import { DataSource } from 'typeorm';
+import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { fencedWrite, fenceSql, isStaleFencingToken, StaleFencingTokenError, type SqlRunner } from '@latchkey/sdk';
+import { queryOnce } from '../../support/postgres.js';
+import { fence, FenceDatabase, insert, NOTE } from './fence-database.js';
+import { checkLaw, SOURCES, WRITES_TABLE_SQL } from './fence-law.mjs';
+
+vi.mock('../../../apps/sdk/src/option-warnings.js');
+
+const SEED = Number(process.env['PROPERTY_SEED'] ?? 1);
+const RUNS = Number(process.env['FENCE_RUNS'] ?? 40);
+
+let database: FenceDatabase;
+beforeAll(async () => {
+  database = await FenceDatabase.create();
+  await queryOnce(database.url, WRITES_TABLE_SQL);
+});
+beforeEach(() => database.clear());
+
+const overtake = (): Promise<unknown> => queryOnce(database.url, fenceSql(fence(2)));
+
+describe('a fenced write that reports success was fenced', () => {
+  it.each(SOURCES)('for generated callbacks on a %s', async (source) => {
+    const sdk = { fencedWrite, fenceSql, isStaleFencingToken };
+    const outcomes = await checkLaw({ sdk, pg, DataSource, url: database.url, source, seed: SEED, numRuns: RUNS });
+    expect(outcomes.resolved).toBeGreaterThan(0);
+    expect(outcomes.stale).toBeGreaterThan(0);
+  });
+
+  it('after the time limit of an unused connection, even if the caller has a new token by then', async () => {
+    const pool = database.pool();
+    const reused = { ...fence(1) };
+    const write = fencedWrite(pool, reused, async (db: SqlRunner = pool) => {
+      await overtake();
+      reused.token = 3;
+      await insert(db, 'stale');
+    });
+    await expect(write).rejects.toThrow(/token 1 is older.*its writes may be stored/);
+  });
+
+  it("after a rollback to a savepoint of the caller's transaction", async () => {
+    const client = await database.client();
+    await client.query('BEGIN; SAVEPOINT earlier');
+    const write = fencedWrite(client, fence(1), async (db) => {
+      await db.query('ROLLBACK TO earlier');
+      await overtake();
+      await insert(db, 'stale');
+    });
+    await expect(write).rejects.toThrow(StaleFencingTokenError);
+    expect(await database.notes()).toEqual([]);
+  });
+});
+
+describe('a callback that commits in batches', () => {
+  it('goes on with TypeORM until it is overtaken', async () => {
+    const write = fencedWrite(await database.dataSource(), fence(1), async (manager) => {
+      await manager.queryRunner?.commitTransaction();
+      await expect(manager.transaction((batch) => batch.query('SELECT 1 / 0'))).rejects.toThrow('division');
+      await manager.transaction('SERIALIZABLE', (batch) => batch.insert(NOTE, { text: 'kept' }));
+      await overtake();
+      await manager.getRepository(NOTE).insert({ text: 'stale' });
+    });
+    await expect(write).rejects.toThrow(StaleFencingTokenError);
+    expect(await database.notes()).toEqual(['kept']);
+  });
+
+  it("gets the refusal in pg's callback, and leaves no listener on the connection", async () => {
+    const pool = database.pool({ max: 1 });
+    const listeners = (): Promise<number> =>
+      fencedWrite(pool, fence(1, 'other'), (client) =>
+        Promise.resolve(Object(client).connection.listenerCount('readyForQuery')),
+      );
+    const before = await listeners();
+    let refusal: unknown;
+    const write = fencedWrite(pool, fence(1), async (client) => {
+      await client.query('COMMIT AND CHAIN');
+      await overtake();
+      refusal = await new Promise((done) => client.query('SELECT 1', done));
+    });
+    await expect(write).rejects.toThrow(StaleFencingTokenError);
+    expect(refusal).toBeInstanceOf(StaleFencingTokenError);
+    expect(await listeners()).toBe(before);
+  });
+});
