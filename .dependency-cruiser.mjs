@@ -147,6 +147,7 @@ export default {
         'libs/transport-socketio/',
         'libs/bytes/',
         'libs/tls/',
+        'libs/network/',
         'libs/replica/',
         'libs/scheduler/',
         'libs/raft/',
@@ -183,6 +184,7 @@ export default {
       'It runs in the CLI and in the browser.',
     ),
     noBuiltIns('job-status', lib('job-status')),
+    mayImportOnly('network', lib('network'), ['libs/network/'], 'It ships in the SDK.'),
     mayImportOnly('tls', lib('tls'), ['libs/tls/'], 'Certificate files and listeners know nothing of the cluster.'),
     mayImportOnly(
       'compile-cache',
@@ -232,7 +234,7 @@ export default {
         'apps/sdk/',
         'libs/config/src/rules/',
         STEPS,
-        'libs/(contracts|job-status)/',
+        'libs/(contracts|job-status|network)/',
         ...npm(
           'socket\\.io-client',
           'engine\\.io-client',
@@ -306,7 +308,9 @@ export default {
       severity: 'error',
       // Instructions are counted in one process.
       from: { path: '^(apps/cli|tools/(bench|demo))/', pathNot: '^tools/bench/src/instructions/counted/' },
-      to: { path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|compile-cache|tls|job-status)/))' },
+      to: {
+        path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|compile-cache|tls|network|job-status)/))',
+      },
     },
     {
       name: 'adapters-chosen-in-one-place',

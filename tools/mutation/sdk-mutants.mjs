@@ -24,7 +24,7 @@ export const SDK_MUTANTS = [
     id: 'sdk-renewal-counts-from-response',
     breaks: 'a slow response extends the belief in a lease',
     file: 'apps/sdk/src/session/lease-renewer.ts',
-    find: 'renewed(lease.id, lease.sentAtMs)',
+    find: 'renewed(lease.id, sentAtMs)',
     replace: 'renewed(lease.id, this.parts.clock.nowMs())',
     tests: SESSIONS,
   },
@@ -32,8 +32,8 @@ export const SDK_MUTANTS = [
     id: 'sdk-late-renewal-counts-from-response',
     breaks: 'a node that was left extends the belief in a lease',
     file: 'apps/sdk/src/session/lease-renewer.ts',
-    find: 'renewal.lease.id, renewal.sentAtMs',
-    replace: 'renewal.lease.id, this.parts.clock.nowMs()',
+    find: 'if (ok === 1) this.#acknowledge(renewal);',
+    replace: 'if (ok === 1) this.#acknowledge({ ...renewal, sentAtMs: this.parts.clock.nowMs() });',
     tests: SESSIONS,
   },
   {
@@ -41,7 +41,7 @@ export const SDK_MUTANTS = [
     breaks: 'a node without a leader keeps a session alive in the client only',
     file: 'apps/sdk/src/session/lease-renewer.ts',
     find: 'this.#refusals += 1;',
-    replace: 'this.#refusals += 1; this.parts.renewed(lease.id, lease.sentAtMs);',
+    replace: 'this.#refusals += 1; this.#acknowledge(renewal);',
     tests: SESSIONS,
   },
   {

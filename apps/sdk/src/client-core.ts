@@ -274,6 +274,7 @@ export class ClientCore {
         this.#serviceCheck.run();
       },
       checked: () => this.#serviceCheck.tick(),
+      late: (isLate) => (isLate ? this.#connection.seekOther('no response') : this.#connection.stay()),
       dead: () => this.#connection.failOver('no response'),
     });
   }
@@ -316,10 +317,7 @@ export class ClientCore {
     this.#connection.preferLeader();
   }
 
-  /**
-   * Reconfirms the leases at once: the heartbeat has its own connection, and may not notice the change for a third of
-   * the TTL.
-   */
+  /** Reconfirms the leases at once: the heartbeat may not notice the change for a third of the TTL. */
   #historyChanged(reason: string): void {
     this.granter.reconfirm();
     this.config.readers.historyChanged();
@@ -395,6 +393,6 @@ export class ClientCore {
   /** The state of each endpoint that was tried, to explain a time-out. */
   describeEndpoints(): string {
     const state = this.#connection.isLeaderless ? LEADERLESS : 'connected, but the request was not served';
-    return this.#endpoints.describe(this.endpoint, state);
+    return this.#endpoints.describe(this.endpoint, state, this.#connection.attempts);
   }
 }

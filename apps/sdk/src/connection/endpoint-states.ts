@@ -27,6 +27,8 @@ export class EndpointStates {
   }
 
   failed(endpoint: string, end: ConnectionEnd): void {
+    // On a slow network, every refusal is followed by the silence of the next attempt.
+    if (end.isPending === true && this.#failures.get(endpoint)?.error) return;
     this.#failures.set(endpoint, end);
     this.left(endpoint, end.message);
   }
@@ -47,8 +49,10 @@ export class EndpointStates {
     return refusals.find(([each]) => isUnanimous || isTrusted(each))?.[1].error ?? null;
   }
 
-  describe(connected: string | null, stateOfConnected: string): string {
+  describe(connected: string | null, stateOfConnected: string, attempts: ReadonlyMap<string, string>): string {
     const states = new Map(this.#troubles);
+    for (const [endpoint, progress] of attempts)
+      if (!states.has(endpoint) || this.#failures.get(endpoint)?.isPending === true) states.set(endpoint, progress);
     if (connected !== null) states.set(connected, stateOfConnected);
     return [...states].map(([endpoint, state]) => `${endpoint}: ${state}`).join('; ') || 'no node answered';
   }

@@ -1,21 +1,11 @@
 import type { RequestFrame, ResponseFrame, WatchFrame } from '@latchkey/contracts';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { ConnectionEnd, ConnectionListener, Connector } from '../ports/connector.js';
-import { backoffDelayMs } from './backoff.js';
 import type { EndpointFilter } from './cluster-identity.js';
+import { EndpointDialler } from './endpoint-dialler.js';
 import { LeaderSeeker } from './leader-seeker.js';
-import { NodeConnection } from './node-connection.js';
-import { setPatientTimer } from './patient-timer.js';
+import type { NodeConnection } from './node-connection.js';
 import type { Credentials } from '../credentials/credentials.js';
-
-/** The backoff between rounds in which no endpoint could be reached. */
-export const RECONNECT_BACKOFF = { baseMs: 50, maxMs: 1_000 };
-
-/**
- * After a disconnect, how long an endpoint may be silent before the next is tried as well. The old address of a node
- * that has moved stays silent instead of refusing the connection.
- */
-const HEAD_START_MS = 250;
 
 /** How long to stay with a node that has no leader; longer than an election. Jitter adds up to as much again. */
 export const LEADERLESS_MS = 3_000;
@@ -49,22 +39,18 @@ export type FailoverParts = {
   readonly awaitsAnswers?: () => boolean;
 };
 
+/** Takes over a connection that was replaced, and must close it. */
+type Retire = (left: NodeConnection) => void;
+
 /**
- * Keeps one connection to any of the endpoints. It starts at a random one, moves to the next when the connection ends, and backs off
- * after a whole round has failed. `preferLeader` also moves it to the leader. It leaves a node that stays without a leader, because that
- * node is partitioned or removed, and its watches would deliver nothing.
+ * Keeps one connection to any of the endpoints, and moves to the next when it ends. `preferLeader` also moves it to the leader. It
+ * leaves a node that stays without a leader, because that node is partitioned or removed, and its watches would deliver nothing.
  */
 export class FailoverConnection {
-  #index: number;
-  /** Failed attempts since a node last sent a response. */
-  #failedAttempts = 0;
   #current: NodeConnection | null = null;
-  /** Earlier attempts that have used up their head start, but may still open first. */
-  readonly #slow = new Set<NodeConnection>();
-  /** Other endpoints not yet tried since the disconnect. Only that round overlaps, so that busy nodes get few extra handshakes. */
-  #untried = 0;
-  /** Starts the next attempt. */
-  #timer: Timer | null = null;
+  readonly #dialler: EndpointDialler;
+  /** Set while the dialler runs beside the current connection. */
+  #replacement: { readonly reason: string; readonly retire: Retire } | null = null;
   /** Runs while the current node knows no leader. */
   #leaderless: Timer | null = null;
   #isLeaderless = false;
@@ -76,11 +62,19 @@ export class FailoverConnection {
   };
 
   constructor(private readonly parts: FailoverParts) {
-    this.#index = Math.floor(parts.random() * parts.endpoints.length) % parts.endpoints.length;
+    this.#dialler = new EndpointDialler({
+      ...parts,
+      connector: this.#connector,
+      opened: (connection) => this.#opened(connection),
+      failed: (endpoint, end) => {
+        if (this.#current === null) parts.listener.connectFailed(endpoint, end);
+      },
+    });
     this.#credentials = parts.credentials;
     this.#leader = new LeaderSeeker({
       ...parts,
       connector: this.#connector,
+      connectMs: () => this.#current?.connectMs ?? 0,
       found: (connection, reason) => this.#moveTo(connection, reason),
     });
   }
@@ -109,8 +103,13 @@ export class FailoverConnection {
     return this.#current?.receivedBytes ?? 0;
   }
 
+  /** What the attempts to connect are waiting for, by endpoint. */
+  get attempts(): ReadonlyMap<string, string> {
+    return this.#dialler.progress;
+  }
+
   start(): void {
-    this.#open();
+    this.#dialler.start();
   }
 
   /** Returns false, and drops the frame, if there is no connection. */
@@ -140,84 +139,65 @@ export class FailoverConnection {
     if (this.#current?.isOpen === true) this.#current.end({ message: reason, error: null });
   }
 
-  /** Like `failOver`, but the connection stays open and goes to `listener`. The caller must close it. */
-  detach(reason: string, listener: ConnectionListener): NodeConnection | null {
-    const left = this.#current;
-    if (left?.isOpen !== true) return null;
-    left.handTo(listener);
-    this.#ended({ message: reason, error: null });
-    return left;
+  /**
+   * Like `failOver`, but keeps using the current connection until another has opened. If the network is slow, the
+   * node's response arrives sooner than that, and the caller can `stay`.
+   */
+  seekOther(reason: string, retire: Retire = (left) => left.close()): void {
+    if (this.#current === null) return;
+    this.#replacement = { reason, retire };
+    this.#dialler.startAfter(this.#current.endpoint);
+  }
+
+  get seeksOther(): boolean {
+    return this.#replacement !== null;
+  }
+
+  /** Cancels `seekOther`. */
+  stay(): void {
+    if (this.#replacement === null) return;
+    this.#replacement = null;
+    this.#dialler.stop();
   }
 
   /** Reconnects at once, because a connection keeps the credentials that opened it. */
   setCredentials(credentials: Credentials): void {
     if (this.#closed) return;
     this.#credentials = credentials;
-    this.#failedAttempts = 0;
-    this.#stopOtherAttempts();
-    if (this.#current === null) this.#scheduleOpen();
+    this.#dialler.resetBackoff();
+    this.#dialler.stop();
+    if (this.#current === null) this.#dialler.start();
     else this.#current.end({ message: 'the credentials changed', error: null });
   }
 
   close(): void {
     this.#closed = true;
-    this.#stopOtherAttempts();
+    this.#dialler.stop();
     this.#leaderless?.cancel();
     this.#leader.stop();
     this.#current?.close();
     this.#current = null;
   }
 
-  #open(): void {
-    const { endpoints, clock, identity } = this.parts;
-    const endpoint = endpoints[this.#index] ?? '';
-    const attempt = new NodeConnection(
-      { endpoint, connector: this.#connector, clock, identity },
-      this.#listenerFor(endpoint),
-    );
-    this.#current = attempt;
-    this.#untried -= 1;
-    if (this.#untried > 0) this.#timer = setPatientTimer(clock, HEAD_START_MS, () => this.#overtake(attempt));
-    attempt.start();
-  }
-
-  #overtake(attempt: NodeConnection): void {
-    const index = this.#index;
-    const listener = this.#listenerFor(attempt.endpoint);
-    this.#slow.add(attempt);
-    attempt.handTo({
-      ...listener,
-      opened: () => {
-        this.#slow.delete(attempt);
-        this.#current?.close();
-        this.#current = attempt;
-        this.#index = index;
-        attempt.handTo(listener);
-        listener.opened();
-      },
-      closed: (end) => {
-        this.#slow.delete(attempt);
-        this.parts.listener.connectFailed(attempt.endpoint, end);
-      },
-    });
-    this.#failedAttempts += 1;
-    this.#index = (index + 1) % this.parts.endpoints.length;
-    this.#open();
-  }
-
-  #stopOtherAttempts(): void {
-    this.#timer?.cancel();
-    for (const attempt of this.#slow) attempt.close();
-    this.#slow.clear();
+  #opened(connection: NodeConnection): void {
+    const left = this.#current;
+    if (left !== null && this.#replacement !== null) {
+      const { reason, retire } = this.#replacement;
+      retire(left);
+      this.#forgetCurrent();
+      this.parts.listener.disconnected(left.endpoint, reason);
+      // The listener may have closed the client, or changed its credentials.
+      if (this.#closed || this.#dialler.isRunning) return connection.close();
+    }
+    this.#current = connection;
+    connection.handTo(this.#listenerFor(connection.endpoint));
+    this.parts.listener.connected(connection.endpoint);
   }
 
   #listenerFor(endpoint: string): ConnectionListener {
     const { listener } = this.parts;
     return {
-      opened: () => {
-        this.#stopOtherAttempts();
-        listener.connected(endpoint);
-      },
+      opened: () => undefined,
       announced: (announcement) => {
         listener.history?.(announcement[2] ?? null);
         listener.leaderKnown?.(announcement[1] !== null);
@@ -225,12 +205,12 @@ export class FailoverConnection {
         this.#leader.heard(endpoint, announcement);
       },
       responses: (frame) => {
-        this.#failedAttempts = 0;
+        this.#dialler.resetBackoff();
         listener.responses(frame);
         this.#leader.answered();
       },
       watch: (frame) => {
-        this.#failedAttempts = 0;
+        this.#dialler.resetBackoff();
         listener.watch(frame);
       },
       closed: (end) => this.#ended(end),
@@ -240,15 +220,16 @@ export class FailoverConnection {
   #ended(end: ConnectionEnd): void {
     const ended = this.#current;
     if (this.#closed || ended === null) return;
+    this.#forgetCurrent();
+    this.#dialler.startAfter(ended.endpoint);
+    this.parts.listener.disconnected(ended.endpoint, end.message);
+  }
+
+  #forgetCurrent(): void {
     this.#current = null;
-    this.#timer?.cancel();
-    if (ended.hasOpened) this.#untried = this.parts.endpoints.length - 1;
+    this.#replacement = null;
     this.#heardNothing();
     this.#leader.lost();
-    this.#index = (this.#index + 1) % this.parts.endpoints.length;
-    this.#scheduleOpen();
-    if (ended.hasOpened) this.parts.listener.disconnected(ended.endpoint, end.message);
-    else this.parts.listener.connectFailed(ended.endpoint, end);
   }
 
   #heardOfLeader(leaderId: string | null): void {
@@ -268,15 +249,6 @@ export class FailoverConnection {
     this.#leaderless = null;
   }
 
-  #scheduleOpen(): void {
-    const attempt = this.#failedAttempts;
-    this.#failedAttempts += 1;
-    const firstRound = Math.max(1, this.parts.endpoints.length - 1);
-    const delayMs =
-      attempt < firstRound ? 0 : backoffDelayMs(attempt - firstRound, RECONNECT_BACKOFF, this.parts.random);
-    this.#timer = this.parts.clock.setTimer(delayMs, () => this.#open());
-  }
-
   /** Switches to an open connection. Pending requests are resent on it, as after any disconnect. */
   #moveTo(connection: NodeConnection, reason: string): void {
     const { endpoint } = connection;
@@ -285,7 +257,7 @@ export class FailoverConnection {
     connection.handTo(this.#listenerFor(endpoint));
     this.#current = connection;
     this.#heardNothing();
-    this.#index = this.parts.endpoints.indexOf(endpoint);
+    this.stay();
     if (left !== null) this.parts.listener.disconnected(left.endpoint, reason);
     this.parts.listener.history?.(connection.historyId);
     this.parts.listener.leaderKnown?.(true);

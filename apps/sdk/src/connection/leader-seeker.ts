@@ -2,7 +2,7 @@ import type { NodeAnnouncement } from '@latchkey/contracts';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Connector } from '../ports/connector.js';
 import type { EndpointFilter } from './cluster-identity.js';
-import { NodeConnection } from './node-connection.js';
+import { CONNECT_TIMEOUT_MS, NodeConnection } from './node-connection.js';
 import { setPatientTimer } from './patient-timer.js';
 
 /** A node that does not announce its id within this time is skipped. */
@@ -19,6 +19,8 @@ export type LeaderSeekerParts = {
   readonly identity?: EndpointFilter | undefined;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
+  /** How long the current connection took to open. */
+  readonly connectMs: () => number;
   readonly awaitsAnswers?: (() => boolean) | undefined;
   /**
    * Receives an open connection to the leader, or to a node that knows the successor of a suspected leader, and the reason for moving.
@@ -129,9 +131,11 @@ export class LeaderSeeker {
         closed: () => this.#giveUp(endpoint),
       },
     );
-    const timer = setPatientTimer(clock, ANNOUNCEMENT_TIMEOUT_MS, () => this.#giveUp(endpoint));
+    // The limits grow with the network's delay. A leader that is much slower to reach than the current node is no gain.
+    const allowanceMs = 2 * this.parts.connectMs();
+    const timer = setPatientTimer(clock, ANNOUNCEMENT_TIMEOUT_MS + allowanceMs, () => this.#giveUp(endpoint));
     this.#candidate = { connection, timer };
-    connection.start();
+    connection.start({ afterMs: CONNECT_TIMEOUT_MS + allowanceMs, call: () => this.#giveUp(endpoint) });
   }
 
   /** Returns the endpoint to try next: the leader's if it is known, else one whose node is still unknown. */

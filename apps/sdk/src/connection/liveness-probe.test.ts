@@ -10,7 +10,7 @@ it.each([
   const [ask, dead] = [vi.fn<() => void>(), vi.fn<() => void>()];
   let traffic: ProbedTraffic = 'requests';
   const parts = { clock, traffic: () => traffic, receivedBytes: () => 0, checked: () => undefined, ask, dead };
-  const probe = new LivenessProbe(parts);
+  const probe = new LivenessProbe({ ...parts, late: () => undefined });
   probe.start();
   await clock.advance(CHECK_INTERVAL_MS);
   traffic = 'none';

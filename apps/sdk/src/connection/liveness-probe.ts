@@ -8,8 +8,16 @@ export const PROBE_AFTER_SILENCE_MS = 500;
  * A node is probed after this much silence while only watches are open. It is longer, because silence is normal then.
  */
 export const PROBE_IDLE_WATCH_MS = 5_000;
-/** The connection counts as dead if it stays silent for this long after a probe. */
+/** Another node is tried if the connection stays silent for this long after a probe. */
 export const PROBE_TIMEOUT_MS = 1_000;
+/** If no other node takes over, the connection is closed this long after the probe: over a quarter of the default TTL. */
+export const PROBE_DEAD_MS = 3_000;
+/**
+ * Both limits double with each connection in a row that opens and then falls silent. A dead node opens none, so the
+ * cause is a slow link. They return to normal when nothing is pending, or no probe has been late for `CALM_MS`.
+ */
+const MAX_DOUBLINGS = 4;
+const CALM_MS = 5_000;
 
 export type ProbedTraffic = 'none' | 'watches' | 'requests';
 
@@ -23,6 +31,8 @@ export type LivenessProbeParts = {
   readonly ask: () => void;
   /** Called at every check, whether or not data has arrived. */
   readonly checked: () => void;
+  /** Called with true when the probe's response is late, and with false if data arrives after all. */
+  readonly late: (isLate: boolean) => void;
   readonly dead: () => void;
 };
 
@@ -35,6 +45,9 @@ export class LivenessProbe {
   /** Time since the last data or probe. Counted in checks, not by the clock, so that a blocked event loop is not taken for silence. */
   #silentMs = 0;
   #isAsked = false;
+  #isLate = false;
+  #doublings = 0;
+  #calmMs = 0;
   /**
    * Whether the node owes a response. It stays set when the request times out, or a client with a short time-out would
    * never leave a dead connection.
@@ -46,6 +59,7 @@ export class LivenessProbe {
 
   start(): void {
     this.stop();
+    if (this.#isLate) this.#doublings = Math.min(MAX_DOUBLINGS, this.#doublings + 1);
     this.heard();
     this.#arm();
   }
@@ -59,6 +73,9 @@ export class LivenessProbe {
     this.#silentMs = 0;
     this.#isAsked = false;
     this.#isResponseOwed = false;
+    if (!this.#isLate) return;
+    this.#isLate = false;
+    this.parts.late(false);
   }
 
   #arm(): void {
@@ -74,14 +91,11 @@ export class LivenessProbe {
     if (receivedBytes !== this.#receivedBytes) this.heard();
     this.#receivedBytes = receivedBytes;
     this.#silentMs += CHECK_INTERVAL_MS;
-    if (this.#isAsked) {
-      if (this.#silentMs < PROBE_TIMEOUT_MS) return;
-      this.stop();
-      this.parts.dead();
-      return;
-    }
+    if (this.#isAsked) return this.#awaitResponse();
     const traffic = this.#isResponseOwed ? 'requests' : this.parts.traffic();
     this.#isResponseOwed = traffic === 'requests';
+    this.#calmMs += CHECK_INTERVAL_MS;
+    if (traffic !== 'requests' || this.#calmMs >= CALM_MS) this.#doublings = 0;
     if (traffic === 'none') {
       this.heard();
       return;
@@ -92,5 +106,17 @@ export class LivenessProbe {
     this.#silentMs = 0;
     this.#isAsked = true;
     this.parts.ask();
+  }
+
+  #awaitResponse(): void {
+    if (this.#silentMs >= PROBE_TIMEOUT_MS) this.#calmMs = 0;
+    const factor = 2 ** this.#doublings;
+    if (this.#silentMs >= PROBE_DEAD_MS * factor) {
+      this.stop();
+      this.parts.dead();
+    } else if (this.#silentMs >= PROBE_TIMEOUT_MS * factor && !this.#isLate) {
+      this.#isLate = true;
+      this.parts.late(true);
+    }
   }
 }

@@ -1,10 +1,11 @@
 import type { RequestFrame } from '@latchkey/contracts';
+import { MAX_ATTEMPT_MS } from '@latchkey/network';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Connection, ConnectionEnd, ConnectionListener, Connector } from '../ports/connector.js';
 import type { EndpointFilter } from './cluster-identity.js';
 import { setPatientTimer } from './patient-timer.js';
 
-/** A node that accepts no connection within this time is passed over. */
+/** A node that accepts no connection within this time is passed over. The attempt continues. */
 export const CONNECT_TIMEOUT_MS = 1_000;
 
 export type NodeConnectionParts = {
@@ -21,6 +22,9 @@ export class NodeConnection {
   hasOpened = false;
   /** The id of the history that the node announced last. */
   historyId: string | null = null;
+  /** How long it took to open. */
+  connectMs = 0;
+  #startedAtMs = 0;
   #connection: Connection | null = null;
   #timer: Timer | null = null;
   #isOver = false;
@@ -32,12 +36,17 @@ export class NodeConnection {
     this.endpoint = parts.endpoint;
   }
 
-  /** Starts connecting. May call the listener synchronously. */
-  start(): void {
+  /**
+   * Starts connecting. May call the listener synchronously.
+   * @param ifSlow called if the connection has neither opened nor ended by then
+   */
+  start(ifSlow?: { readonly afterMs: number; readonly call: () => void }): void {
     const { connector, clock, endpoint, identity } = this.parts;
-    this.#timer = setPatientTimer(clock, CONNECT_TIMEOUT_MS, () =>
-      this.end({ message: `no connection within ${CONNECT_TIMEOUT_MS} ms`, error: null }),
-    );
+    this.#startedAtMs = clock.nowMs();
+    this.#timer = setPatientTimer(clock, ifSlow?.afterMs ?? CONNECT_TIMEOUT_MS, () => {
+      this.#timer = clock.setTimer(MAX_ATTEMPT_MS, () => this.end({ message: this.describeWait(), error: null }));
+      ifSlow?.call();
+    });
     const connection = connector.open(endpoint, {
       // Nothing may be sent to a node of another cluster, so an unknown one has to announce its history first.
       opened: () => {
@@ -62,6 +71,13 @@ export class NodeConnection {
 
   get receivedBytes(): number {
     return this.#connection?.receivedBytes ?? 0;
+  }
+
+  /** Says why it has not opened yet. */
+  describeWait(): string {
+    const progress = this.#connection?.progress;
+    const waitedMs = Math.round(this.parts.clock.nowMs() - this.#startedAtMs);
+    return `no connection within ${waitedMs} ms${progress === undefined ? '' : ` (${progress})`}`;
   }
 
   /** Sends all further events to another listener. */
@@ -94,6 +110,7 @@ export class NodeConnection {
     this.#timer?.cancel();
     this.isOpen = true;
     this.hasOpened = true;
+    this.connectMs = this.parts.clock.nowMs() - this.#startedAtMs;
     this.listener.opened();
   }
 }

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import type { ProbedTraffic } from './liveness-probe.js';
-import { CHECK_INTERVAL_MS, LivenessProbe, PROBE_AFTER_SILENCE_MS, PROBE_TIMEOUT_MS } from './liveness-probe.js';
+import { CHECK_INTERVAL_MS, LivenessProbe, PROBE_AFTER_SILENCE_MS, PROBE_DEAD_MS } from './liveness-probe.js';
 import { PATIENT_STEPS, setPatientTimer } from './patient-timer.js';
 
 const DELAY_MS = 1_000;
 const LONG_MS = 60_000;
-const UNTIL_DEAD_MS = PROBE_AFTER_SILENCE_MS + CHECK_INTERVAL_MS + PROBE_TIMEOUT_MS;
+const UNTIL_DEAD_MS = PROBE_AFTER_SILENCE_MS + CHECK_INTERVAL_MS + PROBE_DEAD_MS;
 
 /** The application has the thread for so long, again and again, and lets the event loop turn once in between. */
 async function beBusy(clock: VirtualClock, sliceMs: number, turns: number): Promise<void> {
@@ -58,6 +58,7 @@ describe('the probe of a node that says nothing', () => {
       traffic: (): ProbedTraffic => 'requests',
       receivedBytes: () => node.receivedBytes,
       ask: () => (node.asked += 1),
+      late: () => undefined,
       dead: () => (node.isDead = true),
     });
     probe.start();

@@ -1,5 +1,4 @@
-import { hasCode } from '../errors/latchkey-error.js';
-import type { Clock } from '../ports/clock.js';
+import type { Clock, Timer } from '../ports/clock.js';
 import type { RequestPipeline } from '../requests/request-pipeline.js';
 import type { Call } from '../requests/request-port.js';
 
@@ -43,23 +42,34 @@ export class ServiceCheck {
     if (this.#stalledTicks >= STALLED_TICKS) this.run();
   }
 
-  /** Sends a linearizable read, unless one is in flight or has just succeeded. */
+  /**
+   * Sends a linearizable read, unless one is in flight or has just succeeded. Its time counts from the response to a
+   * `status` that follows it, so that a slow link or a large message ahead of it is not blamed on the node.
+   */
   run(): void {
     const { clock, requests, isNeeded, failed } = this.parts;
     if (this.#call !== null || clock.nowMs() < this.#dueMs || !isNeeded()) return;
     const patienceMs = this.#patienceMs();
-    const call = requests.submit({ op: 'leaseInfo', id: UNUSED_LEASE_ID }, { deadlineMs: clock.nowMs() + patienceMs });
+    const call = requests.submit({ op: 'leaseInfo', id: UNUSED_LEASE_ID }, { deadlineMs: Infinity });
     this.#call = call;
-    const ended = (error: unknown): void => {
+    let timer: Timer | null = null;
+    const timedOut = (): void => {
+      if (this.#call !== call) return;
+      this.#failureCount += 1;
+      failed(`the node did not catch up with a leader within ${patienceMs} ms`);
+    };
+    const arrived = (): void => {
+      // Deferred, because the response may be unread after the event loop was blocked.
+      if (this.#call === call) timer = clock.setTimer(patienceMs, () => clock.defer(timedOut));
+    };
+    const ended = (): void => {
+      timer?.cancel();
       if (this.#call !== call) return;
       this.#call = null;
-      if (hasCode(error, 'UNAVAILABLE')) {
-        this.#failureCount += 1;
-        return failed(`the node did not catch up with a leader within ${patienceMs} ms`);
-      }
       this.#dueMs = clock.nowMs() + INTERVAL_MS;
     };
-    call.result.then(() => ended(null), ended);
+    call.result.then(ended, ended);
+    requests.submit({ op: 'status' }).result.then(arrived, arrived);
   }
 
   disconnected(): void {

@@ -13,7 +13,9 @@ export function tryCredentials(parts: NodeConnectionParts, session: string, time
         reject(new UnavailableError(`cannot check the new credentials: ${failure}`));
       else reject(errorFromBody(failure));
     };
-    const timer = parts.clock.setTimer(timeoutMs, () => settle(`no response within ${timeoutMs} ms`));
+    const timer = parts.clock.setTimer(timeoutMs, () =>
+      settle(connection.isOpen ? `no response within ${timeoutMs} ms` : connection.describeWait()),
+    );
     const connection = new NodeConnection(parts, {
       opened: () => connection.send([0, null, [[1, { op: 'leaseKeepAlive', id: session }]]]),
       announced: () => undefined,

@@ -11,6 +11,7 @@ describe('the belief in a lease', () => {
     const keep = () => ({ lastSentAtMs: () => -Infinity });
     const core = world.makeCore({ onGone: null, thread: 'main', keep, drop, setCredentials() {}, close() {} });
     const opening = core.open();
+    while (world.cluster.arrivals('leaseGrant').length === 0) await world.clock.advance(1);
     world.clock.freeze(SLOW_MS);
     await world.finish(opening);
     return { world, drop, lease: await core.sessions.whenReady() };

@@ -1,3 +1,4 @@
+import { lookUpAhead } from '@latchkey/network';
 import type { Heartbeat } from '../ports/heartbeat.js';
 import { MainThreadHeartbeat } from '../session/main-thread-heartbeat.js';
 import { nodeClock } from './node-clock.js';
@@ -15,6 +16,8 @@ export function createHeartbeat(
   credentials: Credentials,
   script = WORKER_SCRIPT,
 ): Heartbeat {
+  // Deferred, so that the first attempt to connect does not queue behind these look-ups.
+  nodeClock.defer(() => lookUpAhead(endpoints));
   const connector = createSocketConnector(clientName ?? undefined);
   const inMainThread = (current = credentials): Heartbeat =>
     new MainThreadHeartbeat({ endpoints, connector, credentials: current, clock: nodeClock, random: Math.random });

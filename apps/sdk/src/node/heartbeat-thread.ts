@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import { knownAddresses } from '@latchkey/network';
 // Types only, so the file is not run here, but the compiler includes it in every program that has this one.
 import type { FromHeartbeatWorker, HeartbeatCommand, HeartbeatTarget, ToHeartbeatWorker } from './heartbeat.worker.js';
 import { warningOutput } from './warning-output.js';
@@ -43,7 +44,7 @@ export class HeartbeatThread {
     const post = (command: HeartbeatCommand): void =>
       thread.#worker.postMessage({ ...command, clientId } satisfies ToHeartbeatWorker);
     thread.#listeners.set(clientId, listener);
-    post({ type: 'open', target });
+    post({ type: 'open', target, addresses: knownAddresses() });
     const close = (): void => {
       if (!thread.#listeners.delete(clientId)) return;
       if (thread.#listeners.size > 0) return post({ type: 'close' });

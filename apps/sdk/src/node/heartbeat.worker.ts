@@ -1,5 +1,6 @@
 import { appendFile } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
+import { adoptAddresses, lookUpAhead, type KnownAddresses } from '@latchkey/network';
 import type { Credentials } from '../credentials/credentials.js';
 import type { StallPolicy } from '../ports/heartbeat.js';
 import { LeaseRenewer } from '../session/lease-renewer.js';
@@ -19,7 +20,7 @@ export type HeartbeatTarget = {
 };
 
 export type HeartbeatCommand =
-  | { readonly type: 'open'; readonly target: HeartbeatTarget }
+  | { readonly type: 'open'; readonly target: HeartbeatTarget; readonly addresses: KnownAddresses }
   /**
    * `sentAt` holds one BigInt64: when the last acknowledged renewal was sent, in nanoseconds, or 0 if there is none.
    */
@@ -80,6 +81,7 @@ function open(clientId: number, { endpoints, clientName, credentials }: Heartbea
   });
   clients.set(clientId, { renewer, sentAt, stalls });
   renewer.start();
+  lookUpAhead(endpoints);
 }
 
 function printOnce(line: string): void {
@@ -105,7 +107,10 @@ function handle(message: ToHeartbeatWorker): void {
     printed.clear();
     return clients.forEach(({ stalls }) => stalls.resumed());
   }
-  if (message.type === 'open') return open(message.clientId, message.target);
+  if (message.type === 'open') {
+    adoptAddresses(message.addresses);
+    return open(message.clientId, message.target);
+  }
   const client = clients.get(message.clientId);
   if (client === undefined) return;
   switch (message.type) {

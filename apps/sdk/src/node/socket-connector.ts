@@ -14,6 +14,7 @@ import {
   type ResponseFrame,
   type WatchFrame,
 } from '@latchkey/contracts';
+import { ConnectSteps, MAX_ATTEMPT_MS } from '@latchkey/network';
 import { Packr } from 'msgpackr';
 import { NodeWebSocket, io, type Socket } from 'socket.io-client';
 import { inBackground } from '../background.js';
@@ -53,6 +54,8 @@ export function createSocketConnector(clientName?: string): Connector {
         parser,
         transports: [ClientWebSocket],
         reconnection: false,
+        // The caller ends an attempt sooner.
+        timeout: 2 * MAX_ATTEMPT_MS,
         forceNew: true,
         autoConnect: false,
         auth,
@@ -67,6 +70,7 @@ export function createSocketConnector(clientName?: string): Connector {
 }
 
 class ClientWebSocket extends NodeWebSocket {
+  steps: ConnectSteps | null = null;
   #wire: IncomingMessage['socket'] | null = null;
 
   get receivedBytes(): number {
@@ -74,7 +78,8 @@ class ClientWebSocket extends NodeWebSocket {
   }
 
   override createSocket(uri: string, protocols: string | string[] | undefined, options: object): unknown {
-    const webSocket = super.createSocket(uri, protocols, options);
+    this.steps = new ConnectSteps(uri);
+    const webSocket = super.createSocket(uri, protocols, { ...options, ...this.steps.webSocketOptions });
     webSocket.on('upgrade', ({ socket }: IncomingMessage) => (this.#wire = socket));
     // A node refuses plain HTTP on a TLS port, and a bad client certificate, with an error body that `ws` would discard.
     webSocket.on('unexpected-response', (_request: unknown, response: IncomingMessage) => {
@@ -130,6 +135,11 @@ class SocketConnection implements Connection {
   get receivedBytes(): number {
     const { transport } = this.socket.io.engine;
     return transport instanceof ClientWebSocket ? transport.receivedBytes : 0;
+  }
+
+  get progress(): string | undefined {
+    const { transport } = this.socket.io.engine;
+    return transport instanceof ClientWebSocket ? transport.steps?.describe() : undefined;
   }
 
   send(frame: RequestFrame): void {

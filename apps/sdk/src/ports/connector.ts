@@ -2,7 +2,12 @@ import type { ErrorBody, NodeAnnouncement, RequestFrame, ResponseFrame, WatchFra
 import type { Credentials } from '../credentials/credentials.js';
 
 /** Why a connection ended or could not be opened. `error` is set if the node itself gave the reason. */
-export type ConnectionEnd = { readonly message: string; readonly error: ErrorBody | null };
+export type ConnectionEnd = {
+  readonly message: string;
+  readonly error: ErrorBody | null;
+  /** The endpoint was passed over for its silence, but the attempt continues. */
+  readonly isPending?: boolean;
+};
 
 export interface ConnectionListener {
   opened(): void;
@@ -20,6 +25,8 @@ export interface Connection {
    * messages arrive whole.
    */
   readonly receivedBytes?: number;
+  /** Until it opens, the step that it is in, such as "waiting for the DNS look-up". */
+  readonly progress?: string | undefined;
   /**
    * Sends a frame. Call it only after `opened`. A frame sent on a connection that has just died is lost, never buffered
    * (FAILURE-MODES 49).

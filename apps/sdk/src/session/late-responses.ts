@@ -1,42 +1,45 @@
 import type { ResponseFrame } from '@latchkey/contracts';
-import type { FailoverConnection } from '../connection/failover-connection.js';
-import type { Clock } from '../ports/clock.js';
+import type { NodeConnection } from '../connection/node-connection.js';
+import type { Clock, Timer } from '../ports/clock.js';
+
+const MAX_KEPT = 4;
 
 /**
- * Keeps listening to a node that was left for being slow. Under load every node is slow, so a client that discarded each late response
- * would never get one. Only one such connection is kept, the oldest, so that an overloaded cluster does not get many more.
+ * Keeps listening to nodes that were left for being slow. Under load every node is slow, so a client that discarded each late response
+ * would never get one. It keeps few connections, spread over the time of listening, so that an overloaded cluster does not get many more.
  */
 export class LateResponses {
-  #close: (() => void) | null = null;
+  readonly #kept = new Map<NodeConnection, Timer>();
+  #keptAtMs = 0;
 
-  constructor(
-    private readonly connection: FailoverConnection,
-    private readonly clock: Clock,
-  ) {}
+  constructor(private readonly clock: Clock) {}
 
   /** @param onResponses returns whether more are expected */
-  failOver(reason: string, listenMs: number, onResponses: (frame: ResponseFrame) => boolean): void {
-    if (this.#close !== null) return this.connection.failOver(reason);
-    const left = this.connection.detach(reason, {
+  listen(left: NodeConnection, listenMs: number, onResponses: (frame: ResponseFrame) => boolean): void {
+    const nowMs = this.clock.nowMs();
+    const isTooSoon = this.#kept.size > 0 && nowMs < this.#keptAtMs + listenMs / MAX_KEPT;
+    if (isTooSoon || this.#kept.size === MAX_KEPT) return left.close();
+    const close = (): void => this.#close(left);
+    this.#keptAtMs = nowMs;
+    this.#kept.set(left, this.clock.setTimer(listenMs, close));
+    left.handTo({
       opened: () => undefined,
       announced: () => undefined,
       watch: () => undefined,
       responses: (frame) => {
-        if (!onResponses(frame)) this.stop();
+        if (!onResponses(frame)) close();
       },
-      closed: () => this.stop(),
+      closed: close,
     });
-    if (left === null) return;
-    const timer = this.clock.setTimer(listenMs, () => this.stop());
-    this.#close = () => {
-      timer.cancel();
-      left.close();
-    };
   }
 
   stop(): void {
-    const close = this.#close;
-    this.#close = null;
-    close?.();
+    for (const left of this.#kept.keys()) this.#close(left);
+  }
+
+  #close(left: NodeConnection): void {
+    this.#kept.get(left)?.cancel();
+    this.#kept.delete(left);
+    left.close();
   }
 }

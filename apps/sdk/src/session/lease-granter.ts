@@ -45,10 +45,13 @@ export class LeaseGranter {
     this.suspends.start();
     for (;;) {
       const id = this.parts.newLeaseId();
-      const grantedAtMs = this.parts.clock.nowMs();
-      const answer = this.#ask(id, ttlMs, deadlineMs);
+      const askedAtMs = this.parts.clock.nowMs();
+      // The lease cannot start before its request is first sent, so a slow connect uses up none of it.
+      let firstSentAtMs: number | undefined;
+      const answer = this.#ask(id, ttlMs, deadlineMs, (nowMs) => (firstSentAtMs ??= nowMs));
       requested?.(id);
       const grantedTtlMs = await answer;
+      const grantedAtMs = firstSentAtMs ?? askedAtMs;
       // After `close`, nothing would end this lease, and its timers would keep the process alive.
       if (this.#closed) throw new ClientClosedError();
       const renewals = this.parts.heartbeat.keep(id, grantedTtlMs);
@@ -127,9 +130,14 @@ export class LeaseGranter {
     this.parts.heartbeat.drop(id);
   }
 
-  async #ask(id: string, ttlMs: number, deadlineMs: number): Promise<number> {
+  async #ask(id: string, ttlMs: number, deadlineMs: number, sending: (nowMs: number) => void): Promise<number> {
+    const request = { op: 'leaseGrant', id, ttlMs } as const;
+    const refresh = (nowMs: number): typeof request => {
+      sending(nowMs);
+      return request;
+    };
     try {
-      return (await this.parts.requests.call({ op: 'leaseGrant', id, ttlMs }, { deadlineMs })).ttlMs;
+      return (await this.parts.requests.call(request, { deadlineMs, refresh })).ttlMs;
     } catch (error) {
       // An earlier attempt of this request took effect: no other client chooses this id.
       if (hasCode(error, 'LEASE_EXISTS')) return ttlMs;

@@ -126,6 +126,7 @@ describe('a renewal that takes longer than the SDK waits for one node', () => {
 
   it.each([
     ['one slow node', [3_000]],
+    ['a node that takes half of the TTL', [5_000]],
     ['slow nodes', [4_000, 3_000, 2_000]],
     ['a slow node and a quick one', [3_000, 5]],
     ['two hung nodes and a quick one', [NEVER, NEVER, 5]],
@@ -133,7 +134,8 @@ describe('a renewal that takes longer than the SDK waits for one node', () => {
     const { sentAtMs, longestAgeMs, mostOpen, open } = await renewingAt(delaysMs);
     expect(longestAgeMs).toBeLessThan(0.9 * TTL_MS);
     expect(sentAtMs).toEqual(sentAtMs.toSorted((one, other) => one - other));
-    expect(mostOpen).toBeLessThanOrEqual(2);
+    // Three that owe responses, the current one and its replacement.
+    expect(mostOpen).toBeLessThanOrEqual(5);
     expect(open).toBe(0);
   });
 

@@ -1,18 +1,19 @@
 import { MAX_REQUESTS_PER_FRAME, type ClientRequest, type ErrorBody, type ResponseFrame } from '@latchkey/contracts';
 import { PinnedIdentity } from '../connection/cluster-identity.js';
 import { FailoverConnection } from '../connection/failover-connection.js';
+import type { NodeConnection } from '../connection/node-connection.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Connector } from '../ports/connector.js';
 import { LateResponses } from './late-responses.js';
 import { RENEWALS_PER_TTL } from './lease-deadline.js';
 import type { Credentials } from '../credentials/credentials.js';
 
-/** A renewal unanswered for this part of the TTL is tried at another node. */
+/** A renewal unanswered for this part of the TTL is also tried at another node, once one accepts a connection. */
 const ANSWER_TIMEOUT_FRACTION = 1 / 8;
 const ANSWER_TIMEOUT_MIN_MS = 50;
 const ANSWER_TIMEOUT_MAX_MS = 1_500;
 /** The node that was left may still respond for this part of the TTL. */
-const LATE_RESPONSE_FRACTION = 1 / 2;
+const LATE_RESPONSE_FRACTION = 2 / 3;
 /** The part of the TTL to wait before a retry, after a response such as UNAVAILABLE. */
 const RETRY_FRACTION = 1 / 50;
 const RETRY_MIN_MS = 10;
@@ -29,9 +30,11 @@ type RenewedLease = {
   readonly id: string;
   readonly ttlMs: number;
   dueMs: number;
-  requestId: number | null;
-  sentAtMs: number;
+  /** When the newest acknowledged renewal was sent. */
+  renewedAtMs: number;
 };
+
+type Renewal = { readonly lease: RenewedLease; readonly sentAtMs: number };
 
 export type LeaseRenewerParts = {
   readonly endpoints: readonly string[];
@@ -44,13 +47,13 @@ export type LeaseRenewerParts = {
 };
 
 /**
- * Keeps leases alive over a connection of its own: each is renewed every TTL/3, all that are due together. A renewal
- * that is pending when a connection ends is sent again on the next one, under a new id, so that an acknowledgement
- * always belongs to the send time noted for it.
+ * Keeps leases alive over a connection of its own: each is renewed every TTL/3, all that are due together, even if
+ * its previous renewal is unanswered. A renewal that is pending when a connection ends is sent again on the next one,
+ * under a new id, so that an acknowledgement always belongs to the send time noted for it.
  */
 export class LeaseRenewer {
   readonly #leases = new Map<string, RenewedLease>();
-  readonly #byRequest = new Map<number, RenewedLease>();
+  readonly #byRequest = new Map<number, Renewal>();
   readonly #connection: FailoverConnection;
   readonly #late: LateResponses;
   readonly #identity = new PinnedIdentity();
@@ -73,7 +76,7 @@ export class LeaseRenewer {
         watch: () => undefined,
       },
     });
-    this.#late = new LateResponses(this.#connection, parts.clock);
+    this.#late = new LateResponses(parts.clock);
   }
 
   start(): void {
@@ -81,14 +84,12 @@ export class LeaseRenewer {
   }
 
   keep(id: string, ttlMs: number): void {
-    this.#leases.set(id, { id, ttlMs, dueMs: this.parts.clock.nowMs(), requestId: null, sentAtMs: 0 });
+    this.#leases.set(id, { id, ttlMs, dueMs: this.parts.clock.nowMs(), renewedAtMs: -Infinity });
     this.#run();
   }
 
   drop(id: string): void {
-    const lease = this.#leases.get(id);
     this.#leases.delete(id);
-    if (lease !== undefined && lease.requestId !== null) this.#byRequest.delete(lease.requestId);
   }
 
   /** Sends an idempotent request now, and with each renewal until it succeeds or is refused. It replaces an earlier one. */
@@ -123,27 +124,21 @@ export class LeaseRenewer {
 
   #onDisconnected(): void {
     this.#connected = false;
+    for (const { lease } of this.#byRequest.values()) lease.dueMs = this.parts.clock.nowMs();
     this.#byRequest.clear();
-    for (const lease of this.#leases.values()) {
-      if (lease.requestId === null) continue;
-      lease.requestId = null;
-      lease.dueMs = this.parts.clock.nowMs();
-    }
   }
 
   #onResponses(frame: ResponseFrame): void {
     for (const [id, ok, payload] of frame) {
       if (id === this.#announcement?.id && (ok === 1 || payload.retry === 'never')) this.#announcement = null;
-      const lease = this.#byRequest.get(id);
-      if (lease === undefined) continue;
-      this.#byRequest.delete(id);
-      lease.requestId = null;
+      const renewal = this.#take(this.#byRequest, id);
+      if (renewal === null) continue;
+      const { lease } = renewal;
       if (ok === 1) {
         this.#refusals = 0;
-        // The previous node's late responses are for earlier renewals, and would move the deadline back.
         this.#late.stop();
-        lease.dueMs = lease.sentAtMs + lease.ttlMs / RENEWALS_PER_TTL;
-        this.parts.renewed(lease.id, lease.sentAtMs);
+        this.#connection.stay();
+        this.#acknowledge(renewal);
       } else if (isGone(payload)) {
         this.#lose(lease.id);
       } else {
@@ -153,7 +148,7 @@ export class LeaseRenewer {
     }
     if (this.#refusals >= REFUSALS_BEFORE_FAILOVER) {
       this.#refusals = 0;
-      this.#connection.failOver('the node cannot renew leases');
+      this.#connection.seekOther('the node cannot renew leases');
     }
     this.#run();
   }
@@ -165,9 +160,12 @@ export class LeaseRenewer {
     const due: RenewedLease[] = [];
     let wakeMs = Number.POSITIVE_INFINITY;
     for (const lease of this.#leases.values()) {
-      if (lease.requestId === null && lease.dueMs <= nowMs && this.#connected) due.push(lease);
-      else if (lease.requestId === null) wakeMs = Math.min(wakeMs, lease.dueMs);
-      else wakeMs = Math.min(wakeMs, lease.sentAtMs + answerTimeoutMs(lease.ttlMs));
+      if (lease.dueMs <= nowMs && this.#connected) due.push(lease);
+      else wakeMs = Math.min(wakeMs, lease.dueMs);
+    }
+    for (const [id, { lease, sentAtMs }] of this.#byRequest) {
+      if (!this.#isKept(lease) || sentAtMs < lease.renewedAtMs) this.#byRequest.delete(id);
+      else if (!this.#connection.seeksOther) wakeMs = Math.min(wakeMs, sentAtMs + answerTimeoutMs(lease.ttlMs));
     }
     // The others follow when responses have arrived.
     const allowed = due.slice(0, Math.max(0, MAX_UNANSWERED_RENEWALS - this.#byRequest.size));
@@ -183,9 +181,8 @@ export class LeaseRenewer {
     let wakeMs = Number.POSITIVE_INFINITY;
     const requests = due.map((lease) => {
       const id = ++this.#lastId;
-      lease.requestId = id;
-      lease.sentAtMs = nowMs;
-      this.#byRequest.set(id, lease);
+      lease.dueMs = nowMs + lease.ttlMs / RENEWALS_PER_TTL;
+      this.#byRequest.set(id, { lease, sentAtMs: nowMs });
       wakeMs = Math.min(wakeMs, nowMs + answerTimeoutMs(lease.ttlMs));
       return [id, { op: 'leaseKeepAlive', id: lease.id }] as const;
     });
@@ -203,25 +200,44 @@ export class LeaseRenewer {
 
   #wake(): void {
     const nowMs = this.parts.clock.nowMs();
-    for (const lease of this.#leases.values()) {
-      if (lease.requestId === null || nowMs < lease.sentAtMs + answerTimeoutMs(lease.ttlMs)) continue;
-      return this.#leaveSlowNode(lease.ttlMs * LATE_RESPONSE_FRACTION);
+    for (const { lease, sentAtMs } of this.#byRequest.values()) {
+      if (!this.#isKept(lease) || nowMs < sentAtMs + answerTimeoutMs(lease.ttlMs)) continue;
+      const listenMs = lease.ttlMs * LATE_RESPONSE_FRACTION;
+      this.#connection.seekOther('a lease renewal timed out', (left) => this.#awaitLateResponses(left, listenMs));
+      break;
     }
     this.#run();
   }
 
-  #leaveSlowNode(listenMs: number): void {
-    const owed = new Map([...this.#byRequest].map(([id, lease]) => [id, { lease, sentAtMs: lease.sentAtMs }]));
-    this.#late.failOver('a lease renewal timed out', listenMs, (frame) => {
+  #awaitLateResponses(left: NodeConnection, listenMs: number): void {
+    const owed = new Map(this.#byRequest);
+    this.#late.listen(left, listenMs, (frame) => {
       for (const [id, ok, payload] of frame) {
-        const renewal = owed.get(id);
-        owed.delete(id);
-        if (renewal === undefined || this.#leases.get(renewal.lease.id) !== renewal.lease) continue;
-        if (ok === 1) this.parts.renewed(renewal.lease.id, renewal.sentAtMs);
+        const renewal = this.#take(owed, id);
+        if (renewal === null) continue;
+        if (ok === 1) this.#acknowledge(renewal);
         else if (isGone(payload)) this.#lose(renewal.lease.id);
       }
       return owed.size > 0;
     });
+  }
+
+  /** Removes a renewal that got its response. Returns null if it no longer matters. */
+  #take(renewals: Map<number, Renewal>, id: number): Renewal | null {
+    const renewal = renewals.get(id);
+    renewals.delete(id);
+    return renewal !== undefined && this.#isKept(renewal.lease) ? renewal : null;
+  }
+
+  #isKept(lease: RenewedLease): boolean {
+    return this.#leases.get(lease.id) === lease;
+  }
+
+  #acknowledge({ lease, sentAtMs }: Renewal): void {
+    // A response that was overtaken would move the deadline back.
+    if (sentAtMs < lease.renewedAtMs) return;
+    lease.renewedAtMs = sentAtMs;
+    this.parts.renewed(lease.id, sentAtMs);
   }
 
   #lose(id: string): void {

@@ -1,0 +1,88 @@
+import dns, { type LookupAddress } from 'node:dns';
+import { isIP, type LookupFunction } from 'node:net';
+import * as timers from 'node:timers';
+
+/** How long a look-up may take before the host's previous addresses are used. */
+const FRESH_WAIT_MS = 200;
+const MAX_KNOWN_HOSTS = 1_024;
+
+// Captured at load, because an application's tests may install fake timers.
+const { setTimeout, clearTimeout } = timers;
+
+export type KnownAddresses = ReadonlyMap<string, LookupAddress[]>;
+type Outcome = { readonly error: NodeJS.ErrnoException | null; readonly addresses: LookupAddress[] };
+
+const known = new Map<string, LookupAddress[]>();
+const running = new Map<string, Promise<Outcome>>();
+
+/**
+ * A `lookup` option for sockets of any address family, which tolerates slow name servers.
+ *
+ * Callers share a look-up that is in flight. `getaddrinfo` cannot be cancelled and libuv runs only two at a time, so
+ * repeated ones would queue without end. If the name servers are slow or unreachable, callers get the previous
+ * addresses, and the look-up continues for later callers.
+ */
+export const sharedLookup: LookupFunction = (host, { all }, respond) => {
+  void lookUp(host).then(({ error, addresses }) => {
+    if (all === true) respond(error, [...addresses]);
+    else respond(error, addresses[0]?.address ?? '', addresses[0]?.family);
+  });
+};
+
+/** Learns the addresses of these URLs now, so that a later failover does not depend on the name servers. */
+export function lookUpAhead(urls: readonly string[]): void {
+  for (const host of urls.map(hostNameOf)) if (host !== null && !known.has(host)) void lookUp(host);
+}
+
+/** Returns null if the URL has an IP address. */
+export function hostNameOf(url: string): string | null {
+  const { hostname } = new URL(url);
+  return hostname.startsWith('[') || isIP(hostname) !== 0 ? null : hostname;
+}
+
+/** What this thread has learnt, for `adoptAddresses` in another one. */
+export const knownAddresses = (): KnownAddresses => known;
+
+export function adoptAddresses(others: KnownAddresses): void {
+  for (const [host, addresses] of others) if (!known.has(host)) remember(host, addresses);
+}
+
+function lookUp(host: string): Promise<Outcome> {
+  const shared = running.get(host);
+  if (shared !== undefined) return shared;
+  const fresh = askResolver(host).finally(() => running.delete(host));
+  const previous = known.get(host);
+  const outcome = previous === undefined ? fresh : withFallback(fresh, { error: null, addresses: previous });
+  running.set(host, outcome);
+  return outcome;
+}
+
+async function askResolver(host: string): Promise<Outcome> {
+  // The hints of `net.connect`.
+  const hints = process.platform === 'win32' ? 0 : dns.ADDRCONFIG;
+  const outcome = await new Promise<Outcome>((resolve) => {
+    dns.lookup(host, { all: true, hints }, (error, addresses) => resolve({ error, addresses: error ? [] : addresses }));
+  }).catch((error: Error): Outcome => ({ error, addresses: [] }));
+  if (!outcome.error) remember(host, outcome.addresses);
+  else if (!isTemporary(outcome)) known.delete(host);
+  return outcome;
+}
+
+function withFallback(fresh: Promise<Outcome>, previous: Outcome): Promise<Outcome> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => resolve(previous), FRESH_WAIT_MS);
+    void fresh.then((outcome) => {
+      clearTimeout(timer);
+      resolve(isTemporary(outcome) ? previous : outcome);
+    });
+  });
+}
+
+const isTemporary = ({ error }: Outcome): boolean => error?.code === 'EAI_AGAIN';
+
+function remember(host: string, addresses: LookupAddress[]): void {
+  known.delete(host);
+  known.set(host, addresses);
+  const [oldest = host] = known.keys();
+  if (known.size > MAX_KNOWN_HOSTS) known.delete(oldest);
+}
