@@ -599,7 +599,7 @@ export const MUTANTS = [
   {
     id: 'unknown-commit-called-unwritten',
     breaks: 'a vote that may have been written is taken for not given (FAILURE-MODES 27)',
-    file: 'libs/storage-postgres/src/postgres-log-store.ts',
+    file: 'libs/storage-postgres/src/log/append-batch.ts',
     tests: LOG_STORE_TESTS,
     find: '  willWrite();\n  const state = {',
     replace: '  const state = {',

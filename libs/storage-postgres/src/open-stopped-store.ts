@@ -10,7 +10,7 @@ import { StoreEntity } from './entities/store.entity.js';
 import { readSelf } from './identity/identity-record.js';
 import { isBeingWritten } from './identity/store-activity.js';
 import { refuseNewerFormat } from './identity/store-claim.js';
-import { readState } from './log/log-reader.js';
+import { BEGIN_READING, readState } from './log/log-reader.js';
 import { STORE_TABLE } from './schema-names.js';
 
 /**
@@ -48,9 +48,11 @@ async function read(connection: StoreConnection, database: string): Promise<Stop
   if (store === null) throw new LogStoreError('foreign', `${database} contains no Latchkey store`);
   refuseNewerFormat(store.format);
   await refuseInUse(client, store.nodeId);
-  const { lost } = await readSelf(runner.manager);
+  const { lost } = await readSelf(client);
   const epoch = Number(store.epoch);
+  await client.query(BEGIN_READING);
   const { hardState, entries, checkpoint } = await readState(client, epoch);
+  await client.query('COMMIT');
   await client.query(BEGIN_VIEW);
   const now = await readRecord(client);
   if (now.epoch !== epoch || now.record.meta?.index !== checkpoint.meta?.index) throw inUse(store.nodeId);

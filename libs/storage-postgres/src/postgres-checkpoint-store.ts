@@ -23,6 +23,8 @@ import { dropOtherGenerations, GenerationSweep } from './checkpoint/state-garbag
 import { openWithSpares } from './connection/spare-connections.js';
 import { sessionName, sessionNames } from './connection/session-names.js';
 import { StoreConnection } from './connection/store-connection.js';
+import { begin, together } from './connection/statement-batch.js';
+import { endReserve, takeReserved } from './connection/takeover-connections.js';
 
 /** Each view holds a connection, and keeps the database from reusing the space of rows deleted while it is open. */
 export const MAX_OPEN_VIEWS = 4;
@@ -102,7 +104,10 @@ export class PostgresCheckpointStore implements CheckpointStore {
     }
     this.openingCount += 1;
     try {
-      const connection = await StoreConnection.open(url, sessionName(nodeId, 'view'), this.maxIdleInTransactionMs);
+      const connection =
+        (await takeReserved(url, 'step')) ??
+        (await StoreConnection.open(url, sessionName(nodeId, 'view'), this.maxIdleInTransactionMs));
+      void endReserve(url);
       return await this.logStore.unblocked(connection, () => this.viewOn(connection, writer, database));
     } catch (error) {
       throw await this.logStore.explain(storeFailure(error, { stage: 'reading', database }));
@@ -180,8 +185,10 @@ export class PostgresCheckpointStore implements CheckpointStore {
     database: string,
   ): Promise<PostgresCheckpointView | null> {
     try {
-      await connection.client.query(BEGIN_VIEW);
-      const { epoch, record } = await readRecord(connection.client);
+      const [, { epoch, record }] = await together([
+        begin(connection.client, BEGIN_VIEW),
+        readRecord(connection.client),
+      ]);
       if (this.isClosed) throw closedMeanwhile();
       if (epoch !== writer.epoch) throw await refusalOf(connection.client, writer);
       if (record.meta === null) {

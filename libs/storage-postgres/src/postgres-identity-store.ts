@@ -25,6 +25,7 @@ import type { PostgresLogStore } from './postgres-log-store.js';
 import { sessionName } from './connection/session-names.js';
 import { StoreConnection } from './connection/store-connection.js';
 import { testWrite } from './connection/test-write.js';
+import { endReserve, passOn, takeReserved } from './connection/takeover-connections.js';
 
 /** The most calls that may be queued. The driver makes at most one per peer, so more indicate a bug. */
 const MAX_WAITING_CALLS = 256;
@@ -51,7 +52,7 @@ export class PostgresIdentityStore implements IdentityStore {
    * @throws LogStoreError, which is `corrupt` if the store row is missing, because no other row identifies the store
    */
   identify(): Promise<StoreIdentity> {
-    return this.onConnection('reading', (connection) => readIdentity(connection, this.logStore.owner));
+    return this.onConnection('reading', ({ client }) => readIdentity(client, this.logStore.owner));
   }
 
   keepClaim(epoch: number): Promise<void> {
@@ -127,11 +128,14 @@ export class PostgresIdentityStore implements IdentityStore {
     let connection: StoreConnection | null = null;
     try {
       if (this.isClosed) throw new LogStoreError('unavailable', 'the store was closed during the operation');
-      connection = await StoreConnection.open(url, sessionName(nodeId, 'identity'));
+      if (stage === 'reading') connection = await takeReserved(url, 'step');
+      const isViewNext = connection !== null && this.logStore.confirmed.hasCheckpoint;
+      if (connection !== null && !isViewNext) void endReserve(url);
+      connection ??= await StoreConnection.open(url, sessionName(nodeId, 'identity'));
       this.connection = connection;
       stageNow = stage;
       const result = await this.logStore.unblocked(connection, work);
-      await connection.end();
+      await (isViewNext ? passOn(connection) : connection.end());
       return result;
     } catch (error) {
       connection?.destroy();

@@ -1,26 +1,27 @@
 import { randomUUID } from 'node:crypto';
-import { invariant, InvariantViolation, type HardState, type LogEntry, type NodeId } from '@latchkey/raft';
+import { invariant, InvariantViolation, type NodeId } from '@latchkey/raft';
 import { LogStoreError, type DurableState, type LogStore, type NewHistory, type PersistBatch } from '@latchkey/replica';
-import { appendPointAt, atTheEnd } from './log/append-point.js';
+import { appendBatch, type Owned } from './log/append-batch.js';
 import { shownAddress } from './connection/database-address.js';
-import { rowsOf, type LogTail } from './log/log-row.js';
-import { readState } from './log/log-reader.js';
+import { BEGIN_READING, readState } from './log/log-reader.js';
 import { LogSegments } from './log/log-segments.js';
-import { confirmOwner, locateStoreRow, writeLog, type LogSegment, type RowLocation } from './log/log-writer.js';
+import { confirmOwner, locateStoreRow } from './log/log-writer.js';
 import { ConfirmedState } from './identity/confirmed-state.js';
 import { writeNewHistory } from './identity/new-history.js';
 import { storeFailure, type FailureStage } from './connection/postgres-failure.js';
 import { RowBytes } from './log/row-bytes.js';
-import { checkServer } from './connection/server-check.js';
+import { checkDurability, requireTransactions } from './connection/server-check.js';
 import { planInstallation, writeInstallation, type StagedSnapshot } from './checkpoint/snapshot-installer.js';
 import { commitsAsOwner, withSpareAttempts } from './identity/spare-confirmation.js';
-import { claimStore, migrate, type StoreClaim } from './identity/store-claim.js';
+import { claimStore, migrate, pendingChanges, type StoreClaim } from './identity/store-claim.js';
 import { LockWatch } from './connection/lock-watch.js';
 import { openWithSpares } from './connection/spare-connections.js';
 import { sessionName } from './connection/session-names.js';
 import { StoreConnection } from './connection/store-connection.js';
 import type { CopyChecks } from './copies/copy-checks.js';
-import { raiseStoreFormat } from './identity/store-format.js';
+import { isMarkedFor, raiseStoreFormat } from './identity/store-format.js';
+import { begin, send, together } from './connection/statement-batch.js';
+import { takeReserved } from './connection/takeover-connections.js';
 
 export type PostgresLogStoreOptions = {
   /** A URL or `keyword=value` pairs. docs/operate/postgres.md says what the role and the server must offer. */
@@ -52,15 +53,6 @@ type Companion = {
   close(): Promise<void>;
 };
 
-/** The connection and cached database state of the current claim: enough to append without reading. */
-type Owned = {
-  readonly connection: StoreConnection;
-  readonly claim: StoreClaim;
-  readonly hardState: HardState;
-  readonly tail: LogTail;
-  readonly place: RowLocation;
-};
-
 type CallKind = 'write' | 'confirmation';
 
 /** A write operation. It may read first, and must call `willWrite` before its one modifying statement. */
@@ -77,6 +69,8 @@ export class PostgresLogStore implements LogStore {
   readonly segments = new LogSegments();
   readonly confirmed: ConfirmedState;
   private owned: Owned | null = null;
+  /** As the last claim has found it. */
+  private format = 0;
   private isBusy = false;
   /** The write and the confirmation in flight. They share a connection, so each waits for the other. */
   private pending: Record<CallKind, Promise<void> | null> = { write: null, confirmation: null };
@@ -112,8 +106,10 @@ export class PostgresLogStore implements LogStore {
     return this.runExclusive('reading', async () => {
       const { url, nodeId } = this.options;
       this.discard();
+      // A takeover that has had no preview by now has none, and the checkpoints need its place.
+      await (await takeReserved(url, 'preview'))?.end();
       for (const companion of this.companions) await companion.connect?.();
-      const connection = await openWithSpares(url, sessionName(nodeId, 'log'));
+      const connection = (await takeReserved(url, 'log')) ?? (await openWithSpares(url, sessionName(nodeId, 'log')));
       try {
         return await this.unblocked(connection, () => this.loadFrom(connection), this.lastClaim !== null);
       } catch (error) {
@@ -166,7 +162,8 @@ export class PostgresLogStore implements LogStore {
   }
 
   requireClusterVersion(clusterVersion: number): Promise<void> {
-    return this.write(async ({ connection, claim, hardState, tail }, willWrite) => {
+    return this.write(async ({ connection, claim, hardState, tail, place }, willWrite) => {
+      if (isMarkedFor(clusterVersion, { format: this.format })) return { hardState, tail, place };
       willWrite();
       return {
         hardState,
@@ -225,7 +222,7 @@ export class PostgresLogStore implements LogStore {
   async claimIfRolledBack(connection: StoreConnection): Promise<void> {
     if ((await this.confirmed.findLoss(connection.client)) === null) return;
     await migrate(connection);
-    this.confirmed.claim = await claimStore(connection, this.options, { owner: this.owner });
+    this.confirmed.claim = (await claimStore(connection, this.options, { owner: this.owner })).claim;
   }
 
   /**
@@ -259,23 +256,40 @@ export class PostgresLogStore implements LogStore {
   }
 
   private async loadFrom(connection: StoreConnection): Promise<DurableState> {
-    // Check for a rollback first. Any other error could end this process, the only one that can detect it.
-    await this.confirmed.assertNotRolledBack(connection.client);
-    await checkServer(connection.client, this.options.url);
-    await this.options.copies?.admit(connection.client, this.owner, this.confirmed);
-    await migrate(connection);
+    const { client } = connection;
+    await this.checkAndMigrate(connection);
     const previousOwner = this.hasClaimed ? this.owner : undefined;
-    const claim = await claimStore(connection, this.options, { owner: this.owner, previousOwner });
+    const { claim, format } = await claimStore(connection, this.options, { owner: this.owner, previousOwner });
     this.confirmed.claim = claim;
-    const { hardState, entries, tail, checkpoint } = await readState(connection.client, claim.epoch);
-    const place = await locateStoreRow(connection.client, claim.epoch);
+    this.format = format;
+    const [, { hardState, entries, tail, checkpoint }] = await together([
+      begin(client, BEGIN_READING),
+      readState(client, claim.epoch),
+    ]);
+    const [place] = await together([
+      locateStoreRow(client, claim.epoch),
+      this.segments.findCurrent(client),
+      send(client, 'COMMIT'),
+    ]);
     if (place === null) throw new LogStoreError('fenced', 'another process has claimed the database');
-    await this.segments.findCurrent(connection.client);
     this.owned = { connection, claim, hardState, tail, place };
     this.pending = { write: null, confirmation: null };
     const checkpointIndex = checkpoint.meta?.index ?? 0;
     this.confirmed.raise({ term: hardState.currentTerm, lastIndex: tail.lastIndex, checkpointIndex });
     return { hardState, base: checkpoint.base, entries, checkpoint: checkpoint.meta };
+  }
+
+  private async checkAndMigrate(connection: StoreConnection): Promise<void> {
+    const { client } = connection;
+    const { url, copies, claimedAs } = this.options;
+    const isTakeover = claimedAs !== undefined && this.lastClaim === null;
+    // Check for a rollback first. Any other error could end this process, the only one that can detect it.
+    const continuity = this.confirmed.assertNotRolledBack(client);
+    if (!isTakeover) await continuity.then(() => requireTransactions(client));
+    const checks = together([continuity, checkDurability(client, url), pendingChanges(connection, isTakeover)]);
+    await copies?.admit(client, this.owner, this.confirmed, checks);
+    const [, , pending] = await checks;
+    await migrate(connection, pending);
   }
 
   private write(write: Write): Promise<void> {
@@ -342,46 +356,4 @@ export class PostgresLogStore implements LogStore {
     this.owned?.connection.destroy();
     this.owned = null;
   }
-}
-
-type Append = {
-  readonly batch: PersistBatch;
-  readonly answerTimeoutMs: number;
-  readonly rowBytes: RowBytes;
-  readonly segment: LogSegment;
-  readonly confirmed: ConfirmedState;
-};
-
-async function appendBatch(
-  owned: Owned,
-  { batch, answerTimeoutMs, rowBytes, segment, confirmed }: Append,
-  willWrite: () => void,
-): ReturnType<Write> {
-  const { client } = owned.connection;
-  const { truncateFrom } = batch;
-  // Only a truncation awaits. Otherwise the statement is sent before `persist` returns, ahead of the caller's next
-  // work.
-  const { tail, dropFrom, kept } =
-    truncateFrom === null ? atTheEnd(owned.tail) : await appendPointAt(client, owned.tail, truncateFrom);
-  assertFollows(kept.length === 0 ? tail.lastIndex : (kept.at(-1)?.index ?? 0), batch.entries);
-  rowBytes.begin();
-  const entries = kept.length === 0 ? batch.entries : [...kept, ...batch.entries];
-  const rows = rowsOf(entries, tail, (size) => rowBytes.take(size));
-  const hardState = batch.hardState ?? owned.hardState;
-  const last = rows.at(-1);
-  const newTail = last === undefined ? tail : { lastIndex: last.lastIndex, checksum: last.checksum };
-  willWrite();
-  const state = { currentTerm: hardState.currentTerm, votedFor: hardState.votedFor, tail: newTail };
-  const { epoch } = owned.claim;
-  const write = { epoch, place: owned.place, confirmed, state, dropFrom, rows, segment, answerTimeoutMs };
-  const place = await writeLog(client, write);
-  return { hardState, tail: newTail, place };
-}
-
-/** @throws InvariantViolation: a log with a hole or an overlap is a bug of the caller */
-function assertFollows(lastLogIndex: number, entries: readonly LogEntry[]): void {
-  entries.forEach((entry, position) => {
-    const expected = lastLogIndex + 1 + position;
-    if (entry.index !== expected) invariant(false, `entry ${entry.index} was appended, expected entry ${expected}`);
-  });
 }

@@ -42,8 +42,8 @@ export class PostgresVerifier implements StoreVerifier {
     for (const connection of this.connections) connection.destroy();
   }
 
-  private async *pages({ runner, client }: StoreConnection, maxBytes: number): AsyncIterable<VerifiedPage> {
-    yield await this.guarded(IDENTITY_TABLE, () => verifyIdentity(runner.manager));
+  private async *pages({ client }: StoreConnection, maxBytes: number): AsyncIterable<VerifiedPage> {
+    yield await this.guarded(IDENTITY_TABLE, () => verifyIdentity(client));
     yield* this.log(client, maxBytes);
     yield* this.state(client, maxBytes);
   }

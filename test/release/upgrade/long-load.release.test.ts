@@ -239,7 +239,7 @@ with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python
     expect(await renew(standby, id)).toBe(200);
     // The load's own claim, which comes before its read of the log, would undo the change.
     const reading =
-      "SELECT FROM pg_stat_activity WHERE usename = user AND application_name IN ('latchkey n1', 'latchkey n1 view') AND query LIKE '%COPY%'";
+      "SELECT FROM pg_stat_activity WHERE usename = user AND application_name IN ('latchkey n1', 'latchkey n1 claim') AND query LIKE '%COPY%'";
     await expect.poll(() => queryOnce(database.url, reading)).toHaveLength(1);
     await queryOnce(database.url, 'UPDATE latchkey.identity SET owner = gen_random_uuid()');
     expect(await renew(standby, id)).toBe(503);

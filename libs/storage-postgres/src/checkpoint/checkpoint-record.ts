@@ -7,6 +7,7 @@ import { decodeMembership, encodeMembership } from '../codec/membership-codec.js
 import type { RowTotals } from './row-totals.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { CHECKPOINT_TABLE } from '../schema-names.js';
+import { send } from '../connection/statement-batch.js';
 
 /** The single row of the checkpoint table. It identifies the rows of the applied state, and the start of the log. */
 export type CheckpointRecord = {
@@ -62,11 +63,7 @@ const COLUMNS = [
 
 /** @throws LogStoreError corrupt */
 export async function readRecord(client: ClientBase): Promise<FoundRecord> {
-  const { rows } = await client.query<RecordColumns>({
-    name: 'latchkey-checkpoint-1',
-    text: `SELECT epoch, ${COLUMNS.join(', ')} FROM ${CHECKPOINT_TABLE}`,
-  });
-  const columns = rows[0];
+  const [columns] = await send<RecordColumns>(client, `SELECT epoch, ${COLUMNS.join(', ')} FROM ${CHECKPOINT_TABLE}`);
   if (columns === undefined) throw new LogStoreError('corrupt', `${CHECKPOINT_TABLE} is missing its row`);
   const number = (column: Exclude<keyof RecordColumns, 'membership'>) =>
     safeIntegerFrom(columns[column], `${column} of ${CHECKPOINT_TABLE}`);

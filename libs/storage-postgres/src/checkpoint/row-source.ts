@@ -2,7 +2,7 @@ import { invariant } from '@latchkey/raft';
 import { LogStoreError, type StateRow } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { CopiedTuples } from '../connection/copied-tuples.js';
-import { copyOut } from '../connection/pg-internals.js';
+import { copyOut } from '../connection/statement-batch.js';
 import { checksumOfRow } from './row-totals.js';
 
 /** Describes how to read a state table. Each Postgres tuple holds one or more state rows. */
@@ -20,7 +20,7 @@ export type RowTable = {
 
 export type CheckedRow = { readonly row: StateRow; readonly checksum: number };
 
-const FIRST_TUPLES = 64;
+const FIRST_TUPLES = 512;
 /** Limits the tuples that the server scans for one fetch when rows are tiny. */
 const MAX_TUPLES = 5_000;
 const MIN_TUPLES = 8;
@@ -101,9 +101,10 @@ export class RowSource {
     this.rows.push({ row: checkedRow(key, value, checksum), checksum });
   };
 
-  /** Sizes the next fetch from the average tuple size of this one. An empty fetch marks the end of the table. */
+  /** Sizes the next fetch from the average tuple size of this one. One that reached neither limit was the last. */
   private endOfFetched(): void {
-    this.isAtEnd = this.tupleCount === 0;
+    // The server counts the padding of arrays too, which is less than their size.
+    this.isAtEnd = this.tupleCount === 0 || (this.tupleCount < this.maxTuples && 2 * this.byteCount < this.maxBytes);
     const fitting = Math.ceil((this.maxBytes * this.tupleCount) / this.byteCount) + 1;
     this.maxTuples = Math.min(MAX_TUPLES, Math.max(MIN_TUPLES, fitting));
     this.tuples = null;

@@ -5,6 +5,7 @@ import { totalsOf, type RowTotals } from './row-totals.js';
 import { RowSource } from './row-source.js';
 import { STATE_PAGES, STATE_ROWS } from './row-tables.js';
 import { PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
+import { together } from '../connection/statement-batch.js';
 
 /**
  * Counts the copies of a key, in one statement so that both tables are read from one snapshot. Duplicates in pages are
@@ -59,8 +60,8 @@ export class StateRowReader {
     const checksums: number[] = [];
     let byteCount = 0;
     while (byteCount < maxBytes) {
-      if (!this.paged.advance()) await this.paged.fetch(this.pagesPerFetch * maxBytes);
-      if (!this.single.advance()) await this.single.fetch(this.pagesPerFetch * maxBytes);
+      if (!this.paged.advance() || !this.single.advance())
+        await together([this.paged, this.single].map((table) => table.fetch(this.pagesPerFetch * maxBytes)));
       const source = this.sourceOfNext();
       if (source === null) break;
       const { row, checksum } = source.take();

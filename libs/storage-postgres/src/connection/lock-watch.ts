@@ -7,6 +7,7 @@ import { clientWaitOf, endSession, sessionsAround, type ServerSession } from './
 import { sessionName } from './session-names.js';
 import { openWithSpares } from './spare-connections.js';
 import type { StoreConnection } from './store-connection.js';
+import { endReserve } from './takeover-connections.js';
 
 const CHECK_INTERVAL_MS = 500;
 /** A session is stalled once this many checks in a row have found it in the same wait for its client. */
@@ -65,6 +66,8 @@ export class LockWatch {
         await (this.isOver ? this.observer.end() : this.check(this.observer, watched));
       } catch (error) {
         this.finding ??= `cannot look for blocking sessions: ${error instanceof Error ? error.message : String(error)}`;
+        // Ending a blocker matters more than a quick takeover, if the server has no room for both.
+        void endReserve(url);
         this.observer?.destroy();
         this.observer = null;
       }

@@ -1,8 +1,9 @@
 // @module-tag postgres
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createDatabase } from '../../../../test/support/postgres.js';
-import { copyOut, runLean, withTimeout } from './pg-internals.js';
+import { runLean, withTimeout } from './pg-internals.js';
 import { StoreConnection } from './store-connection.js';
+import { copyOut } from './statement-batch.js';
 
 let connection: StoreConnection;
 beforeEach(async () => {

@@ -1,6 +1,7 @@
 import { LogStoreError } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { isShared } from './session-setup.js';
+import { send } from './statement-batch.js';
 
 const OLDEST_SERVER = 13;
 const VERSION_FACTOR = 10_000;
@@ -30,15 +31,20 @@ const FACTS = `
          (SELECT reset_val FROM pg_settings WHERE name = 'synchronous_commit') AS commit_by_default,
          current_setting('data_sync_retry') AS data_sync_retry`;
 
+/** @throws LogStoreError unsafe, unavailable */
+export async function checkServer(client: ClientBase, url: string): Promise<void> {
+  await requireTransactions(client);
+  await checkDurability(client, url);
+}
+
 /**
  * Refuses a server on which a commit may not survive a crash (FAILURE-MODES 26, 28). The session always commits
  * synchronously, but a default of `off` is still refused: it shows that the database is not meant to be durable.
  * @throws LogStoreError unsafe, unavailable
  */
-export async function checkServer(client: ClientBase, url: string): Promise<void> {
+export async function checkDurability(client: ClientBase, url: string): Promise<void> {
   const waived = waivedSettings(url);
-  if (isShared(client)) await requireTransactions(client);
-  const facts = (await client.query<ServerFacts>(FACTS)).rows[0];
+  const [facts] = await send<ServerFacts>(client, FACTS);
   if (facts === undefined) throw new LogStoreError('unavailable', 'cannot read the database settings');
   if (facts.version < OLDEST_SERVER * VERSION_FACTOR) {
     const found = Math.floor(facts.version / VERSION_FACTOR);
@@ -57,7 +63,9 @@ export async function checkServer(client: ClientBase, url: string): Promise<void
   }
 }
 
-async function requireTransactions(client: ClientBase): Promise<void> {
+/** Refuses a pooler in statement mode. A claim that has just succeeded proves the same. @throws LogStoreError unsafe */
+export async function requireTransactions(client: ClientBase): Promise<void> {
+  if (!isShared(client)) return;
   try {
     await client.query('BEGIN');
     await client.query('COMMIT');

@@ -6,6 +6,7 @@ import { MARK_CLASS, markOf } from './session-names.js';
 import { keepReadsOnPrimary, ON_PRIMARY, SharedWire } from './shared-wire.js';
 import { forgoStartTime, OFFERS_START_TIME } from './start-time.js';
 import { SERVER_INSTANCE, TransactionScope, type Settings } from './transaction-scope.js';
+import { send } from './statement-batch.js';
 
 /** How `pg_stat_activity` shows the session that serves a connection: by its process id, or by a tag in its query. */
 export type SessionLocator = number | string;
@@ -63,9 +64,12 @@ export function isShared(client: ClientBase): boolean {
   return scopes.has(client);
 }
 
-/** Changes settings for all later statements of the client. Use it instead of `SET`, and outside a transaction. */
+/** Changes settings for all later transactions of the client. Use it instead of `SET`. A rollback may undo it. */
 export async function configure(client: ClientBase, settings: Settings): Promise<void> {
   const scope = scopes.get(client);
   if (scope !== undefined) return scope.configure(settings);
-  await client.query('SELECT set_config(key, value, false) FROM json_each_text($1)', [JSON.stringify(settings)]);
+  await send(
+    client,
+    `SELECT set_config(key, value, false) FROM json_each_text(${escapeLiteral(JSON.stringify(settings))})`,
+  );
 }

@@ -6,9 +6,10 @@ import { createManagedDatabase } from '../../../../test/support/managed-postgres
 import { onEachSession, stateOfSessions } from '../../../../test/support/pooled-application.js';
 import { Pooler, type PgbouncerOptions } from '../../../../test/support/poolers.js';
 import { queryOnce } from '../../../../test/support/postgres.js';
-import { copyIn, copyOut, runLean } from './pg-internals.js';
+import { copyIn, runLean } from './pg-internals.js';
 import { configure } from './session-setup.js';
 import { StoreConnection } from './store-connection.js';
+import { copyOut } from './statement-batch.js';
 
 const POOL_SIZE = 3;
 const SEED = 7;

@@ -9,8 +9,8 @@ export const ON_PRIMARY = '/*NO LOAD BALANCE*/';
 const READS = /^\s*(SELECT|WITH|TABLE|COPY|SHOW)\b/;
 /** It cannot run in a transaction block. It is safe with any settings, on any server. */
 const RUNS_ALONE = /^\s*VACUUM\b/;
-/** Such a transaction takes its locks before its snapshot, so no query may precede it. It only reads. */
-const FIXES_SNAPSHOT = /^\s*BEGIN\b[^;]*\bREPEATABLE READ READ ONLY\b/;
+/** Such a transaction takes its locks before its snapshot, so no query may precede these statements. It only reads. */
+const FIXES_SNAPSHOT = /^\s*BEGIN\b[^;]*\bREPEATABLE READ READ ONLY\b(\s*;\s*(SET|LOCK)\b[^;]*)*/;
 /** BEGIN and `TransactionScope.combined`. */
 const OPENING_STATEMENTS = 2;
 const CANNOT_CONNECT_NOW = '57P03';
@@ -65,10 +65,11 @@ export class SharedWire {
   private query(text: string): void {
     if (this.isInTransaction || RUNS_ALONE.test(text)) return this.wire.query(this.prefix + text);
     const { modes, assignments, check } = this.scope;
-    const [before, after] = FIXES_SNAPSHOT.test(text) ? [[], [check]] : [[check], []];
-    const opening = [`SET LOCAL TRANSACTION ${modes}`, ...assignments, ...before];
+    const opening = [`SET LOCAL TRANSACTION ${modes}`, ...assignments];
+    const locks = FIXES_SNAPSHOT.exec(text)?.[0];
+    const checked = locks === undefined ? [check, text] : [locks, check + text.slice(locks.length)];
     this.hiddenCount = opening.length;
-    this.wire.query(this.prefix + [...opening, text, ...after].join(';\n'));
+    this.wire.query(this.prefix + [...opening, ...checked].join(';\n'));
   }
 
   private bind(config: BindConfig): void {
@@ -98,8 +99,8 @@ export class SharedWire {
     const isHidden = this.hiddenCount > 0 || this.hidesRest;
     switch (event) {
       case 'rowDescription':
-        if (this.hiddenCount === 0 && response?.fields?.[0]?.name === CHECK_COLUMN) this.hidesRest = true;
-        return !isHidden && !this.hidesRest;
+        if (this.hiddenCount === 0 && response?.fields?.[0]?.name === CHECK_COLUMN) this.hiddenCount = 1;
+        return !isHidden && this.hiddenCount === 0;
       case 'dataRow':
         return !isHidden;
       case 'commandComplete':

@@ -4,8 +4,16 @@ import type { LogEnd } from './sighting.js';
 
 /** What a store with standbys checks. Each call throws a `LogStoreError` `fenced` for a copy, or any error of the client. */
 export interface CopyChecks {
-  /** Lets a store that has found all its writes load from this server. After a restart or a failover, that takes a roll call. */
-  admit(client: ClientBase, owner: string, confirmed: { readonly logEnd: LogEnd | null }): Promise<void>;
+  /**
+   * Lets a store that has found all its writes load from this server. After a restart or a failover, that takes a roll call.
+   * @param checks the store's own, which share the round trip. Nothing is judged or written unless they pass
+   */
+  admit(
+    client: ClientBase,
+    owner: string,
+    confirmed: { readonly logEnd: LogEnd | null },
+    checks: Promise<unknown>,
+  ): Promise<void>;
   /** Throws `unavailable` once the database has changed, which a connection through a pooler can outlast. */
   assertAdmitted(): void;
   /** A restore can replace the tables under an open session. */

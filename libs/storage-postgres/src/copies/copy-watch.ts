@@ -14,7 +14,7 @@ import type { ClientBase } from 'pg';
 import { shownAddress } from '../connection/database-address.js';
 import { LockWatch } from '../connection/lock-watch.js';
 import { storeFailure } from '../connection/postgres-failure.js';
-import { checkServer } from '../connection/server-check.js';
+import { checkDurability } from '../connection/server-check.js';
 import { sessionName } from '../connection/session-names.js';
 import { openWithSpares } from '../connection/spare-connections.js';
 import { hasStartTime, NO_START_TIME } from '../connection/start-time.js';
@@ -38,6 +38,8 @@ import {
 } from './origin.js';
 import { restoreProgress } from './restore-progress.js';
 import { lackOfLog, lackOfSighting, type LogEnd, type Sighting } from './sighting.js';
+import { together } from '../connection/statement-batch.js';
+import { endReserve, passOn, takeReserved } from '../connection/takeover-connections.js';
 
 export type CopyWatchOptions = {
   readonly url: string;
@@ -163,9 +165,11 @@ export class CopyWatch implements CopyChecks {
    */
   prepare(owner: string, repairs: StoreRepairs): Promise<void> {
     return this.connected(owner, async ({ client, runner }) => {
-      await checkServer(client, this.options.url);
-      await assertWhole(client);
-      let first = await this.inspect(client, owner);
+      let [, , first] = await together([
+        checkDurability(client, this.options.url),
+        assertWhole(client),
+        this.inspect(client, owner),
+      ]);
       if (await wasWrittenInThisRun(first, repairs)) {
         this.approvedPlace = first.facts.place;
         first = { ...first, change: 'none' };
@@ -195,8 +199,13 @@ export class CopyWatch implements CopyChecks {
     });
   }
 
-  async admit(client: ClientBase, owner: string, confirmed: { readonly logEnd: LogEnd | null }): Promise<void> {
-    const first = await this.inspect(client, owner);
+  async admit(
+    client: ClientBase,
+    owner: string,
+    confirmed: { readonly logEnd: LogEnd | null },
+    checks: Promise<unknown>,
+  ): Promise<void> {
+    const [, first] = await together([checks, this.inspect(client, owner)]);
     if (first.loss !== null) throw isACopy(first.loss);
     this.confirmed = confirmed;
     const { facts, here, verdict, reason, mayBeRestart } = await this.judge(client, owner, first);
@@ -216,8 +225,7 @@ export class CopyWatch implements CopyChecks {
   }
 
   async assertSameTables(client: ClientBase): Promise<void> {
-    await assertWhole(client);
-    originOf(await readFacts(client));
+    await together([assertWhole(client), readFacts(client).then(originOf)]);
   }
 
   async isOriginal(client: ClientBase): Promise<boolean> {
@@ -246,8 +254,7 @@ export class CopyWatch implements CopyChecks {
 
   /** @throws LogStoreError fenced, unless `owner` has the claim */
   private async inspect(client: ClientBase, owner: string): Promise<Inspection> {
-    const server = await readServerFingerprint(client);
-    const { facts, lack } = await this.compare(client);
+    const [server, { facts, lack }] = await together([readServerFingerprint(client), this.compare(client)]);
     if (facts?.owner !== owner) throw claimedByAnother();
     const { storeId, tables, place, origin } = facts;
     return {
@@ -301,10 +308,11 @@ export class CopyWatch implements CopyChecks {
     const { seen } = this;
     const written = this.confirmed?.logEnd ?? null;
     const noted = this.options.witness.read();
-    const facts = await readFacts(client);
+    const reading = readFacts(client);
+    const [facts, unseen] = await together([reading, seen && lackOfSighting(client, reading, seen)]);
     if (facts === null) return { facts, lack: null };
     const lack =
-      (seen && (await lackOfSighting(client, facts, seen))) ??
+      unseen ??
       (await lackOfLog(client, facts, written)) ??
       (await lackOfLog(client, facts, noted && { ...noted, lastIndex: noted.keptIndex }));
     return { facts, lack };
@@ -316,9 +324,14 @@ export class CopyWatch implements CopyChecks {
   ): Promise<Result> {
     const { url, nodeId } = this.options;
     try {
-      const connection = await openWithSpares(url, sessionName(nodeId, 'claim'));
+      const connection = (await takeReserved(url, 'step')) ?? (await openWithSpares(url, sessionName(nodeId, 'claim')));
       const watch = new LockWatch(this.options, { owner: () => owner, delaysReload: () => false });
-      return await watch.during(connection, () => work(connection)).finally(() => void connection.end());
+      const working = watch.during(connection, () => work(connection));
+      void working.then(
+        () => passOn(connection),
+        () => Promise.all([connection.end(), endReserve(url)]),
+      );
+      return await working;
     } catch (error) {
       throw storeFailure(error, { stage: 'reading', database: shownAddress(url) });
     }
@@ -326,7 +339,7 @@ export class CopyWatch implements CopyChecks {
 }
 
 async function assertWhole(client: ClientBase): Promise<void> {
-  if ((await restoreProgress(client)) !== 'whole') throw isACopy('its restore has not finished');
+  if ((await restoreProgress(client, true)) !== 'whole') throw isACopy('its restore has not finished');
 }
 
 /**

@@ -3,6 +3,7 @@ import { LogStoreError } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { hasStartTime, NO_START_TIME } from '../connection/start-time.js';
 import { MIGRATIONS_TABLE, SCHEMA, CLAIM_TABLE, STORE_TABLE } from '../schema-names.js';
+import { send, together } from '../connection/statement-batch.js';
 
 /** The transaction that wrote a row which Latchkey never changes. Freezing and VACUUM FULL keep it. */
 const FIRST_WRITER = `(SELECT xmin FROM ${SCHEMA}.${MIGRATIONS_TABLE} ORDER BY id LIMIT 1)`;
@@ -38,9 +39,11 @@ export type ServerFingerprint = {
 
 /** Must run on a primary, outside a transaction. */
 export async function readServerFingerprint(client: ClientBase): Promise<ServerFingerprint> {
-  const system = await ifOffered(client, '(pg_control_system()).system_identifier');
-  // `pg_control_checkpoint` has the old timeline until the first checkpoint after a promotion.
-  const timeline = await ifOffered(client, 'left(pg_walfile_name(pg_current_wal_lsn()), 8)');
+  const [system, timeline] = await together([
+    valueOf(client, '(pg_control_system()).system_identifier', NOT_OFFERED),
+    // `pg_control_checkpoint` has the old timeline until the first checkpoint after a promotion.
+    valueOf(client, 'left(pg_walfile_name(pg_current_wal_lsn()), 8)', NOT_OFFERED),
+  ]);
   const wasNeverPromoted = timeline === '00000001';
   if (system !== null && timeline !== null) return { text: `system ${system} timeline ${timeline}`, wasNeverPromoted };
   if (!hasStartTime(client))
@@ -53,14 +56,11 @@ export async function readPlace(client: ClientBase): Promise<string> {
   return (await valueOf(client, PLACE)) ?? '';
 }
 
-function ifOffered(client: ClientBase, expression: string): Promise<string | null> {
-  return valueOf(client, expression).catch((error: unknown) => {
-    if (error instanceof Error && 'code' in error && NOT_OFFERED.test(String(error.code))) return null;
-    throw error;
-  });
-}
-
-async function valueOf(client: ClientBase, expression: string): Promise<string | null> {
-  const { rows } = await client.query<{ readonly value: string | null }>(`SELECT (${expression})::text AS value`);
+async function valueOf(client: ClientBase, expression: string, tolerated?: RegExp): Promise<string | null> {
+  const rows = await send<{ readonly value: string | null }>(
+    client,
+    `SELECT (${expression})::text AS value`,
+    tolerated,
+  );
   return rows[0]?.value ?? null;
 }

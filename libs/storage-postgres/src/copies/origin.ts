@@ -5,6 +5,7 @@ import type { ClientBase } from 'pg';
 import { MIGRATION_LOCK } from '../connection/session-names.js';
 import { IDENTITY_TABLE, ORIGIN_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 import { PLACE, TABLES_FINGERPRINT, WAS_CREATED_IN_PLACE, type ServerFingerprint } from './fingerprint.js';
+import { send } from '../connection/statement-batch.js';
 
 export type Origin = {
   readonly storeId: string;
@@ -83,7 +84,7 @@ export async function createOriginTable(client: ClientBase): Promise<void> {
 
 /** Null if the store has no row. */
 export async function readFacts(client: ClientBase): Promise<StoreFacts | null> {
-  return (await client.query<StoreFacts>(READ_FACTS)).rows[0] ?? null;
+  return (await send<StoreFacts>(client, READ_FACTS))[0] ?? null;
 }
 
 /** Records the origin and gives the store its id, if the store is still as expected. @throws LogStoreError fenced */

@@ -1,6 +1,7 @@
 import { LogStoreError } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import * as names from '../schema-names.js';
+import { ahead, send } from '../connection/statement-batch.js';
 
 const TABLES: readonly string[] = [
   names.STORE_TABLE,
@@ -20,7 +21,7 @@ const INCOMPLETE = 'the store is incomplete';
 
 const READ_TABLES = `
   SELECT name, EXISTS (SELECT FROM pg_index WHERE indrelid = pg_class.oid AND indisprimary) AS has_key
-  FROM unnest($1::text[]) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)`;
+  FROM unnest('{${TABLES.join(',')}}'::text[]) AS name JOIN pg_class ON pg_class.oid = to_regclass(name)`;
 
 /** The store's row is created by the first claim, which also raises the epoch. */
 const HAS_ROWS = `
@@ -30,17 +31,20 @@ const HAS_ROWS = `
 /**
  * A restore drops the primary keys first and adds them last, and one of data alone fills the store's table last. A
  * write before that could make the restore fail. Checksums find whatever else is missing.
+ * @param isExpected whether the tables should exist. That saves a round trip, but the server logs an error if they do not
  */
-export async function restoreProgress(client: ClientBase): Promise<'empty' | 'partial' | 'whole'> {
-  const { rows } = await client.query<{ readonly name: string; readonly has_key: boolean }>(READ_TABLES, [TABLES]);
+export async function restoreProgress(client: ClientBase, isExpected = false): Promise<'empty' | 'partial' | 'whole'> {
+  const tables = send<{ readonly name: string; readonly has_key: boolean }>(client, READ_TABLES);
+  const early = isExpected ? ahead(send(client, HAS_ROWS)) : null;
+  const rows = await tables;
   if (rows.length === 0) return 'empty';
   const hasTables = rows.every(({ has_key }) => has_key) && rows.some(({ name }) => name === names.STORE_TABLE);
-  return hasTables && (await client.query(HAS_ROWS)).rowCount === 1 ? 'whole' : 'partial';
+  return hasTables && (await (early ?? send(client, HAS_ROWS))).length === 1 ? 'whole' : 'partial';
 }
 
 /** @throws LogStoreError unavailable; any error of the client */
-export async function refusePartialStore(client: ClientBase): Promise<void> {
-  if ((await restoreProgress(client)) !== 'partial') return;
+export async function refusePartialStore(client: ClientBase, isExpected = false): Promise<void> {
+  if ((await restoreProgress(client, isExpected)) !== 'partial') return;
   const isEmpty = await hasNoRows(client);
   const summary = isEmpty ? `${INCOMPLETE}: ${howToStartEmpty('<the role of Latchkey>')}` : INCOMPLETE;
   const problem = isEmpty
@@ -51,7 +55,7 @@ export async function refusePartialStore(client: ClientBase): Promise<void> {
 
 /** Tools that copy a schema may take the list of migrations along, which is no data. */
 async function hasNoRows(client: ClientBase): Promise<boolean> {
-  const { rows } = await client.query<{ readonly name: string }>(READ_TABLES, [TABLES]);
+  const { rows } = await client.query<{ readonly name: string }>(READ_TABLES);
   const reads = rows.map(({ name }) => `(SELECT FROM ${name} LIMIT 1)`);
   return (await client.query(reads.join(' UNION ALL '))).rowCount === 0;
 }

@@ -4,6 +4,7 @@ import type { ClientBase } from 'pg';
 import { BATCH_TABLE, CLAIM_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 import { PLACE, TABLES_FINGERPRINT } from './fingerprint.js';
 import { ORIGIN_JSON, type Origin, type StoreFacts } from './origin.js';
+import { send, together } from '../connection/statement-batch.js';
 
 /** The end of a store's log, and its term at that time. */
 export type LogEnd = Pick<StoreFacts, 'storeId' | 'term' | 'lastIndex'>;
@@ -28,23 +29,29 @@ export const SIGHTING = `
       (SELECT json_build_object('storeId', store_id, 'term', current_term, 'lastIndex', last_index) FROM ${STORE_ROW}) END)`;
 
 /** A copy reaches the same epochs again, with other marks. A claim that was pruned proves nothing. */
-const LACKS_CLAIM = `SELECT FROM ${CLAIM_TABLE} HAVING max(epoch) < $1 OR bool_or(epoch = $1 AND mark <> $2)`;
+const lacksClaim = ({ epoch, mark }: ClaimMark): string =>
+  `SELECT FROM ${CLAIM_TABLE} HAVING max(epoch) < ${epoch} OR bool_or(epoch = ${epoch} AND mark <> ${mark})`;
 
 /** A sole voter never overwrites an entry, so one of a later term was written to a shorter log. */
-const IS_OVERWRITTEN = `
-  SELECT FROM (SELECT first_term FROM ${BATCH_TABLE} WHERE first_index <= $1 ORDER BY first_index DESC LIMIT 1) AS batch
-  WHERE first_term > $2`;
+const isOverwritten = ({ lastIndex, term }: LogEnd): string => `
+  SELECT FROM (SELECT first_term FROM ${BATCH_TABLE} WHERE first_index <= ${lastIndex} ORDER BY first_index DESC LIMIT 1) AS batch
+  WHERE first_term > ${term}`;
 
-/** What the store lacks of a sighting from before `facts` were read; null if nothing. */
-export async function lackOfSighting(client: ClientBase, facts: StoreFacts, seen: Sighting): Promise<string | null> {
+/** What the store lacks of a sighting from before `reading` began; null if nothing. */
+export async function lackOfSighting(
+  client: ClientBase,
+  reading: Promise<StoreFacts | null>,
+  seen: Sighting,
+): Promise<string | null> {
   const { origin, claim, end } = seen;
   if (origin === null || claim === null) return null;
+  const [facts, lacking] = await together([reading, send(client, lacksClaim(claim))]);
+  if (facts === null) return null;
   if (facts.origin?.storeId !== origin.storeId) {
     const isLater = facts.origin !== null && facts.origin.firstRevision > origin.firstRevision;
     return isLater ? null : 'it lacks the history that this process has seen';
   }
-  if ((await client.query(LACKS_CLAIM, [claim.epoch, claim.mark])).rowCount === 1)
-    return `it lacks claim ${claim.epoch}, which this process has seen`;
+  if (lacking.length === 1) return `it lacks claim ${claim.epoch}, which this process has seen`;
   return lackOfLog(client, facts, end);
 }
 
@@ -53,6 +60,6 @@ export async function lackOfLog(client: ClientBase, facts: StoreFacts, end: LogE
   const isLacking =
     facts.term < end.term ||
     facts.lastIndex < end.lastIndex ||
-    (facts.term > end.term && (await client.query(IS_OVERWRITTEN, [end.lastIndex, end.term])).rowCount === 1);
+    (facts.term > end.term && (await send(client, isOverwritten(end))).length === 1);
   return isLacking ? `it lacks log entry ${end.lastIndex}, which it had before` : null;
 }

@@ -1,10 +1,12 @@
 import { randomInt } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { LogStoreError, MAX_KEPT_CLAIMS, MAX_REMEMBERED_CLAIMS, type RememberedClaim } from '@latchkey/replica';
-import type { EntityManager } from 'typeorm';
+import type { ClientBase } from 'pg';
 import { ClaimEntity, type ClaimColumns } from '../entities/claim.entity.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { CLAIM_TABLE, STORE_ROW } from '../schema-names.js';
+import { send, together } from '../connection/statement-batch.js';
+import { columnsOf } from '../entities/entity-columns.js';
 
 /** The largest range that `randomInt` supports. */
 const MARK_COUNT = 2 ** 48 - 1;
@@ -25,32 +27,31 @@ export function claimColumns(claim: RememberedClaim): ClaimColumns {
 }
 
 /** Records a claim and prunes old ones. Must run in the transaction that makes the claim. */
-export async function writeClaim(manager: EntityManager, epoch: number): Promise<void> {
-  const claim = claimColumns({ epoch, mark: randomInt(MARK_COUNT), isKept: false });
+export async function writeClaim(client: ClientBase, epoch: number): Promise<void> {
+  const { mark, checksum } = claimColumns({ epoch, mark: randomInt(MARK_COUNT), isKept: false });
   // An existing row for this epoch is damage. It is kept, so that the next read reports it.
-  await manager.getRepository(ClaimEntity).createQueryBuilder().insert().values(claim).orIgnore().execute();
-  await manager.query(FORGET_OLD_CLAIMS);
+  const insert = `
+    INSERT INTO ${CLAIM_TABLE} (epoch, mark, kept, checksum) VALUES (${epoch}, ${mark}, false, ${checksum})
+    ON CONFLICT DO NOTHING`;
+  await together([send(client, insert), send(client, FORGET_OLD_CLAIMS)]);
 }
 
 /** Replaces all claims with this one. Must run in the transaction that resets the store. */
-export async function writeFirstClaim(manager: EntityManager, epoch: number): Promise<void> {
-  await manager.getRepository(ClaimEntity).deleteAll();
-  await writeClaim(manager, epoch);
+export async function writeFirstClaim(client: ClientBase, epoch: number): Promise<void> {
+  await together([send(client, `DELETE FROM ${CLAIM_TABLE}`), writeClaim(client, epoch)]);
 }
 
 /** Oldest first. @throws LogStoreError corrupt */
-export async function readClaims(manager: EntityManager): Promise<readonly RememberedClaim[]> {
+export async function readClaims(client: ClientBase): Promise<readonly RememberedClaim[]> {
   // One statement, so that a concurrent claim cannot fall between the claims and the store's epoch.
-  const { entities, raw } = await manager
-    .getRepository(ClaimEntity)
-    .createQueryBuilder('claim')
-    .addSelect(`claim.epoch = (SELECT epoch FROM ${STORE_ROW})`, 'present')
-    .orderBy('claim.epoch')
-    .getRawAndEntities<{ readonly present: boolean | null }>();
-  const claims = entities.map(claimFrom);
+  const rows = await send<ClaimColumns & { readonly present: boolean | null }>(
+    client,
+    `SELECT ${columnsOf(ClaimEntity)}, epoch = (SELECT epoch FROM ${STORE_ROW}) AS present FROM ${CLAIM_TABLE} ORDER BY epoch`,
+  );
+  const claims = rows.map(claimFrom);
   const latest = claims.slice(-MAX_REMEMBERED_CLAIMS);
   const [first, last] = [latest[0], latest.at(-1)];
-  const isPresent = raw.at(-1)?.present === true;
+  const isPresent = rows.at(-1)?.present === true;
   // The latest claims must have consecutive epochs, ending with the store's.
   if (isPresent && first !== undefined && last !== undefined && last.epoch - first.epoch === latest.length - 1)
     return claims;

@@ -51,6 +51,10 @@ export class ConfirmedState {
     return this.claim && { storeId: this.claim.storeId, ...this.confirmed };
   }
 
+  get hasCheckpoint(): boolean {
+    return this.confirmed.checkpointIndex > 0;
+  }
+
   /** Call after the database has confirmed a write. */
   raise(confirmed: Partial<Confirmed>): void {
     const before = this.confirmed;

@@ -2,17 +2,17 @@ import { crc32 } from 'node:zlib';
 import { logIndex, nodeId, term, type LogIndex, type NodeId } from '@latchkey/raft';
 import { LogStoreError, type LossReason, type PeerRecord, type StoreIdentity } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
-import type { EntityManager } from 'typeorm';
-import type { StoreConnection } from '../connection/store-connection.js';
-import { IdentityEntity } from '../entities/identity.entity.js';
+import { IdentityEntity, type IdentityColumns } from '../entities/identity.entity.js';
 import { PeerEntity, type PeerColumns } from '../entities/peer.entity.js';
-import { StoreEntity } from '../entities/store.entity.js';
+import { StoreEntity, type StoreRecord } from '../entities/store.entity.js';
 import { readClaims } from './claim-record.js';
 import { readRecord } from '../checkpoint/checkpoint-record.js';
 import { readStateRow } from '../log/log-reader.js';
 import { storeFailure } from '../connection/postgres-failure.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
-import { IDENTITY_TABLE, PEER_TABLE, STORE_TABLE } from '../schema-names.js';
+import { IDENTITY_TABLE, PEER_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
+import { send, together } from '../connection/statement-batch.js';
+import { columnsOf } from '../entities/entity-columns.js';
 
 /** The fields of `StoreIdentity` that the identity row holds. */
 export type SelfRecord = {
@@ -41,25 +41,33 @@ export function checksumOfPeer(record: PeerRecord): number {
  * @throws LogStoreError fenced if `owner` no longer owns the store; corrupt if the store row, or an identity, claim or
  *   peer row, is missing or damaged
  */
-export async function readIdentity({ client, runner }: StoreConnection, owner: string): Promise<StoreIdentity> {
-  const { manager } = runner;
-  await client.query('BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY');
-  const store = await manager.getRepository(StoreEntity).findOneBy({ id: 1 });
-  if (store === null) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
-  if (store.owner !== owner) throw claimedByAnother();
-  const epoch = safeIntegerFrom(store.epoch, 'the epoch');
-  const { wantsVoteBack, founders, joinedIndex, lost } = await readSelf(manager);
-  const claims = (await readClaims(manager)).map(({ epoch: claimed, mark }) => ({ epoch: claimed, mark }));
-  const peers = await readPeers(manager);
-  // Must come last, because an unreadable page aborts the transaction.
-  const isNew = await isUnwritten(client, epoch);
-  await client.query('ROLLBACK');
-  return { storeId: store.storeId, epoch, claims, isNew, wantsVoteBack, founders, joinedIndex, lost, peers };
+export async function readIdentity(client: ClientBase, owner: string): Promise<StoreIdentity> {
+  const [, store, self, remembered, peers, isNew] = await together([
+    send(client, 'BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY'),
+    readStore(client).then((found) => (found.owner === owner ? found : Promise.reject(claimedByAnother()))),
+    readSelf(client),
+    readClaims(client),
+    readPeers(client),
+    // Must come last, because an unreadable page aborts the transaction. The server then skips the ROLLBACK too.
+    isUnwritten(client),
+    send(client, 'ROLLBACK').catch((error: unknown) =>
+      isDamage(error) ? send(client, 'ROLLBACK') : Promise.reject(error),
+    ),
+  ]);
+  const claims = remembered.map(({ epoch, mark }) => ({ epoch, mark }));
+  return { storeId: store.storeId, epoch: safeIntegerFrom(store.epoch, 'the epoch'), claims, isNew, ...self, peers };
+}
+
+/** @throws LogStoreError corrupt if the row is missing */
+export async function readStore(client: ClientBase): Promise<StoreRecord> {
+  const [store] = await send<StoreRecord>(client, `SELECT ${columnsOf(StoreEntity)} FROM ${STORE_ROW}`);
+  if (store === undefined) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
+  return store;
 }
 
 /** @throws LogStoreError corrupt */
-export async function readSelf(manager: EntityManager): Promise<SelfRecord> {
-  const [columns] = await manager.getRepository(IdentityEntity).find();
+export async function readSelf(client: ClientBase): Promise<SelfRecord> {
+  const [columns] = await send<IdentityColumns>(client, `SELECT ${columnsOf(IdentityEntity)} FROM ${IDENTITY_TABLE}`);
   if (columns === undefined) throw new LogStoreError('corrupt', `${IDENTITY_TABLE} is missing its row`);
   const record = {
     wantsVoteBack: columns.wantsVoteBack,
@@ -74,8 +82,8 @@ export async function readSelf(manager: EntityManager): Promise<SelfRecord> {
 }
 
 /** @throws LogStoreError corrupt */
-export async function readPeers(manager: EntityManager): Promise<PeerRecord[]> {
-  const rows = await manager.getRepository(PeerEntity).find();
+export async function readPeers(client: ClientBase): Promise<PeerRecord[]> {
+  const rows = await send<PeerColumns>(client, `SELECT ${columnsOf(PeerEntity)} FROM ${PEER_TABLE}`);
   // Sorted here, because the database's order depends on its collation.
   return rows.map(peerFrom).toSorted((left, right) => (left.node < right.node ? -1 : 1));
 }
@@ -98,17 +106,23 @@ function peerFrom(columns: PeerColumns): PeerRecord {
 }
 
 /** Whether the store has no hard state, entries or checkpoint. A corrupt store counts as written. */
-async function isUnwritten(client: ClientBase, epoch: number): Promise<boolean> {
+async function isUnwritten(client: ClientBase): Promise<boolean> {
   try {
-    const { currentTerm, votedFor, tail } = await readStateRow(client, epoch);
-    const { record } = await readRecord(client);
+    const [{ currentTerm, votedFor, tail }, { record }] = await together([
+      readStateRow(client, null),
+      readRecord(client),
+    ]);
     const hasState = currentTerm > 0 || votedFor !== null;
     return !hasState && tail.lastIndex === 0 && record.base.index === 0 && record.meta === null;
   } catch (error) {
-    const failure = storeFailure(error, { stage: 'reading', database: 'database' });
-    if (failure instanceof LogStoreError && failure.code === 'corrupt') return false;
+    if (isDamage(error)) return false;
     throw error;
   }
+}
+
+function isDamage(error: unknown): boolean {
+  const failure = storeFailure(error, { stage: 'reading', database: 'database' });
+  return failure instanceof LogStoreError && failure.code === 'corrupt';
 }
 
 function lossFrom(text: string | null): LossReason | null {

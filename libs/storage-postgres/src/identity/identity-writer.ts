@@ -1,5 +1,6 @@
 import { invariant, type LogIndex, type NodeId } from '@latchkey/raft';
 import type { LossReason, PeerRecord } from '@latchkey/replica';
+import type { ClientBase } from 'pg';
 import type { QueryRunner } from 'typeorm';
 import { ClaimEntity } from '../entities/claim.entity.js';
 import { IdentityEntity } from '../entities/identity.entity.js';
@@ -61,8 +62,8 @@ export async function erasePeers(runner: QueryRunner, owner: string, nodes: read
  * @throws InvariantViolation if different members are already recorded
  */
 export function writeFounders(runner: QueryRunner, owner: string, founders: readonly NodeId[]): Promise<void> {
-  return asOwner(runner, owner, async () => {
-    const self = await readSelf(runner.manager);
+  return asOwner(runner, owner, async (client) => {
+    const self = await readSelf(client);
     const isSame = self.founders === null || JSON.stringify(self.founders) === JSON.stringify(founders);
     invariant(isSame, 'different initial members are already recorded');
     await writeSelf(runner, owner, { ...self, founders });
@@ -74,8 +75,8 @@ export function writeFounders(runner: QueryRunner, owner: string, founders: read
  * @throws LogStoreError fenced, corrupt; any error of the client
  */
 export function writeJoined(runner: QueryRunner, owner: string, joinedIndex: LogIndex): Promise<void> {
-  return asOwner(runner, owner, async () => {
-    const self = await readSelf(runner.manager);
+  return asOwner(runner, owner, async (client) => {
+    const self = await readSelf(client);
     const isLater = joinedIndex > self.joinedIndex;
     if (isLater) await writeSelf(runner, owner, { ...self, joinedIndex });
   });
@@ -86,16 +87,16 @@ export function writeJoined(runner: QueryRunner, owner: string, joinedIndex: Log
  * @throws LogStoreError fenced, corrupt; any error of the client
  */
 export function writeLoss(runner: QueryRunner, owner: string, reason: LossReason): Promise<void> {
-  return asOwner(runner, owner, async () => {
-    const self = await readSelf(runner.manager);
+  return asOwner(runner, owner, async (client) => {
+    const self = await readSelf(client);
     if (self.lost === null) await writeSelf(runner, owner, { ...self, lost: reason });
   });
 }
 
 /** For a store that has started a new history. @throws LogStoreError fenced, corrupt; any error of the client */
 export function eraseLoss(runner: QueryRunner, owner: string): Promise<void> {
-  return asOwner(runner, owner, async () =>
-    writeSelf(runner, owner, { ...(await readSelf(runner.manager)), lost: null }),
+  return asOwner(runner, owner, async (client) =>
+    writeSelf(runner, owner, { ...(await readSelf(client)), lost: null }),
   );
 }
 
@@ -104,8 +105,8 @@ export function eraseLoss(runner: QueryRunner, owner: string): Promise<void> {
  * @throws LogStoreError fenced, corrupt; any error of the client
  */
 export function writeVoteWanted(runner: QueryRunner, owner: string, node: NodeId): Promise<void> {
-  return asOwner(runner, owner, async () => {
-    await writeSelf(runner, owner, { ...(await readSelf(runner.manager)), wantsVoteBack: true });
+  return asOwner(runner, owner, async (client) => {
+    await writeSelf(runner, owner, { ...(await readSelf(client)), wantsVoteBack: true });
     await runner.manager.getRepository(PeerEntity).delete({ node });
   });
 }
@@ -115,8 +116,8 @@ export function writeVoteWanted(runner: QueryRunner, owner: string, node: NodeId
  * @throws LogStoreError fenced, corrupt; any error of the client
  */
 export function writeKept(runner: QueryRunner, owner: string, epoch: number): Promise<void> {
-  return asOwner(runner, owner, async () => {
-    const claim = (await readClaims(runner.manager)).find((known) => known.epoch === epoch);
+  return asOwner(runner, owner, async (client) => {
+    const claim = (await readClaims(client)).find((known) => known.epoch === epoch);
     if (claim === undefined) return;
     const { kept, checksum } = claimColumns({ ...claim, isKept: true });
     await runner.manager.getRepository(ClaimEntity).update({ epoch: String(epoch) }, { kept, checksum });
@@ -131,12 +132,16 @@ async function writeSelf({ manager }: QueryRunner, owner: string, self: SelfReco
 /**
  * Runs `write` in a transaction that keeps out other claims. It is not rolled back: a failed connection is discarded.
  */
-async function asOwner(runner: QueryRunner, owner: string, write: () => Promise<void>): Promise<void> {
+async function asOwner(
+  runner: QueryRunner,
+  owner: string,
+  write: (client: ClientBase) => Promise<void>,
+): Promise<void> {
   await runner.startTransaction();
   const identities = runner.manager.getRepository(IdentityEntity);
   const [owned] = await identities.find({ where: { owner }, lock: { mode: 'for_no_key_update' } });
   if (owned === undefined) await refuse(runner);
-  await write();
+  await write(await runner.connect());
   await runner.commitTransaction();
 }
 
@@ -145,8 +150,8 @@ async function writeAsOwner(runner: QueryRunner, text: string, values: unknown[]
   if (owners.length !== 1) await refuse(runner);
 }
 
-async function refuse({ manager }: QueryRunner): Promise<never> {
+async function refuse(runner: QueryRunner): Promise<never> {
   // Reports a missing row as damage.
-  await readSelf(manager);
+  await readSelf(await runner.connect());
   throw claimedByAnother();
 }

@@ -54,7 +54,7 @@ const RESET_IDENTITY = `
  * @throws LogStoreError fenced; corrupt if the store row is missing
  */
 export async function writeNewHistory(
-  { client, runner }: StoreConnection,
+  { client }: StoreConnection,
   owner: string,
   history: NewHistory,
 ): Promise<number> {
@@ -70,7 +70,7 @@ export async function writeNewHistory(
   await client.query(RESET_CHECKPOINT, [epoch, ...recordValues(record)]);
   const checksum = checksumOfSelf({ wantsVoteBack, founders: [], joinedIndex, lost: null });
   await client.query(RESET_IDENTITY, [owner, wantsVoteBack, joinedIndex, checksum]);
-  await writeFirstClaim(runner.manager, epoch);
+  await writeFirstClaim(client, epoch);
   // The new log reuses the indexes of the old one, so the old rows must be deleted now.
   if (!(await tryTruncate(client, BATCH_TABLE))) await client.query(`DELETE FROM ${BATCH_TABLE}`);
   // These may fail: the old generation is garbage, which compaction deletes in slices.

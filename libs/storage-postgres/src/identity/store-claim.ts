@@ -1,10 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { LogStoreError } from '@latchkey/replica';
+import { escapeLiteral, type ClientBase } from 'pg';
 import { MigrationExecutor } from 'typeorm';
 import { EMPTY_LOG } from '../log/log-row.js';
 import { writeClaim } from './claim-record.js';
 import { checksumOfState } from '../log/durable-row.js';
-import { StoreEntity } from '../entities/store.entity.js';
+import { claimedByAnother, readStore } from './identity-record.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import {
   CHECKPOINT_TABLE,
@@ -12,12 +13,14 @@ import {
   MIGRATIONS_TABLE,
   SCHEMA,
   STORE_FORMAT,
+  STORE_ROW,
   STORE_TABLE,
 } from '../schema-names.js';
 import { MIGRATION_LOCK } from '../connection/session-names.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 import { NEWEST_STORE_FORMAT } from './store-format.js';
 import { HAS_OLD_VIEWS, updateViews } from '../migrations/view-updates.js';
+import { ahead, send, together } from '../connection/statement-batch.js';
 
 /** The node and cluster that a store belongs to. */
 export type StoreOwnership = { readonly nodeId: string; readonly clusterId: string };
@@ -30,24 +33,38 @@ export type StoreClaim = {
   readonly epoch: number;
 };
 
+type PendingChanges = 'tables' | 'views' | 'none';
+
+/** @param isExpected whether the tables should exist. That saves a round trip, but the server logs an error if they do not */
+export async function pendingChanges(
+  { client, dataSource }: StoreConnection,
+  isExpected = false,
+): Promise<PendingChanges> {
+  const reading = send<{ readonly found: string | null; readonly hasOldViews: boolean }>(
+    client,
+    `SELECT to_regclass('${SCHEMA}.${MIGRATIONS_TABLE}')::text AS found, ${HAS_OLD_VIEWS} AS "hasOldViews"`,
+  );
+  // TypeORM's own check reads `information_schema`, which is slow in a new session.
+  const readNames = (): Promise<{ readonly name: string }[]> =>
+    send(client, `SELECT name FROM ${SCHEMA}.${MIGRATIONS_TABLE}`);
+  const early = isExpected ? ahead(readNames()) : null;
+  const [known] = await reading;
+  const rows = known?.found === null ? [] : await (early ?? readNames());
+  if (!dataSource.migrations.every(({ name }) => rows.some((row) => row.name === name))) return 'tables';
+  return known?.hasOldViews === true ? 'views' : 'none';
+}
+
 /**
  * Creates or updates the tables. An advisory lock serializes processes that start at the same time. The transaction
  * that holds it also does the work, so that a `LockWatch` sees what it waits for. Discard the connection after a failure.
  */
-export async function migrate(connection: StoreConnection): Promise<void> {
+export async function migrate(connection: StoreConnection, known?: PendingChanges): Promise<void> {
+  const pending = known ?? (await pendingChanges(connection));
+  if (pending === 'none') return;
+  if (pending === 'views') return updateViews(connection);
   const { client, dataSource, runner } = connection;
   const executor = new MigrationExecutor(dataSource, runner);
   executor.transaction = 'all';
-  const known = await client.query<{ readonly found: string | null; readonly hasOldViews: boolean }>(
-    `SELECT to_regclass('${SCHEMA}.${MIGRATIONS_TABLE}')::text AS found, ${HAS_OLD_VIEWS} AS "hasOldViews"`,
-  );
-  // Usually no migration is pending, and the lock is not needed.
-  if (known.rows[0]?.found !== null) {
-    // TypeORM's own check reads `information_schema`, which is slow in a new session.
-    const { rows } = await client.query<{ readonly name: string }>(`SELECT name FROM ${SCHEMA}.${MIGRATIONS_TABLE}`);
-    if (dataSource.migrations.every(({ name }) => rows.some((row) => row.name === name)))
-      return known.rows[0]?.hasOldViews === true ? updateViews(connection) : undefined;
-  }
   await runner.startTransaction();
   await client.query('SELECT pg_advisory_xact_lock($1)', [MIGRATION_LOCK]);
   // IF NOT EXISTS needs CREATE on the database even when the schema exists.
@@ -75,23 +92,33 @@ export async function claimStore(
   connection: StoreConnection,
   ownership: StoreOwnership,
   { owner, previousOwner }: { readonly owner: string; readonly previousOwner?: string | null | undefined },
-): Promise<StoreClaim> {
+): Promise<{ readonly claim: StoreClaim; readonly format: number }> {
   if (typeof previousOwner !== 'string') await createIfNew(connection, ownership);
-  await checkOwnership(connection, ownership);
+  const { client } = connection;
+  const self = escapeLiteral(owner);
+  const previous =
+    previousOwner === undefined ? 'owner' : previousOwner === null ? 'NULL' : escapeLiteral(previousOwner);
+  const isClaimed = `EXISTS (SELECT FROM ${STORE_ROW} AND owner = ${self})`;
   // All in one transaction and always in this order: each row fences the writes of one of the connections.
-  await connection.client.query('BEGIN');
-  const { rows } = await connection.client.query<{ readonly epoch: string; readonly store_id: string }>(
-    `UPDATE ${STORE_TABLE} SET epoch = epoch + 1, owner = $1 WHERE id = 1 AND ($2 OR owner IS NOT DISTINCT FROM $3) RETURNING epoch, store_id`,
-    [owner, previousOwner === undefined, previousOwner ?? null],
-  );
-  const claimed = rows[0];
-  if (claimed === undefined) throw new LogStoreError('fenced', 'another process has claimed the database');
-  await connection.client.query(`UPDATE ${CHECKPOINT_TABLE} SET epoch = $1`, [claimed.epoch]);
-  await connection.client.query(`UPDATE ${IDENTITY_TABLE} SET owner = $1`, [owner]);
+  const [, , [claimed]] = await together([
+    send(client, 'BEGIN'),
+    checkOwnership(client, ownership),
+    // It repeats that check, so that it locks no store that it must refuse.
+    send<{ readonly epoch: string; readonly store_id: string; readonly format: number }>(
+      client,
+      `UPDATE ${STORE_TABLE} SET epoch = epoch + 1, owner = ${self}
+       WHERE id = 1 AND owner IS NOT DISTINCT FROM ${previous} AND format <= ${NEWEST_STORE_FORMAT}
+         AND node_id = ${escapeLiteral(ownership.nodeId)} AND cluster_id = ${escapeLiteral(ownership.clusterId)}
+       RETURNING epoch, store_id, format`,
+    ),
+    send(client, `UPDATE ${CHECKPOINT_TABLE} SET epoch = (SELECT epoch FROM ${STORE_ROW}) WHERE ${isClaimed}`),
+    send(client, `UPDATE ${IDENTITY_TABLE} SET owner = ${self} WHERE ${isClaimed}`),
+  ]);
+  if (claimed === undefined) throw claimedByAnother();
   const epoch = safeIntegerFrom(claimed.epoch, 'the epoch');
-  await writeClaim(connection.runner.manager, epoch);
-  await connection.client.query('COMMIT');
-  return { storeId: claimed.store_id, epoch };
+  // In a second round trip, so that a claim which gets its locks after its process has given up never commits.
+  await together([writeClaim(client, epoch), send(client, 'COMMIT')]);
+  return { claim: { storeId: claimed.store_id, epoch }, format: claimed.format };
 }
 
 /**
@@ -111,12 +138,11 @@ async function createIfNew({ client }: StoreConnection, { nodeId, clusterId }: S
 
 /** @throws LogStoreError foreign, corrupt */
 export async function checkOwnership(
-  { runner }: StoreConnection,
+  client: ClientBase,
   { nodeId, clusterId }: StoreOwnership,
   advice: string = '',
 ): Promise<void> {
-  const store = await runner.manager.findOneBy(StoreEntity, { id: 1 });
-  if (store === null) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
+  const store = await readStore(client);
   if (store.nodeId !== nodeId || store.clusterId !== clusterId) {
     const message =
       `the database belongs to node ${store.nodeId} of cluster ${store.clusterId}, ` +

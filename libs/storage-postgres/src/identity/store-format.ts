@@ -14,6 +14,9 @@ const FORMAT_OF_CLUSTER_VERSION: Readonly<Record<number, number>> = {
   9: NEWEST_STORE_FORMAT,
 };
 
+export const isMarkedFor = (clusterVersion: number, { format }: { readonly format: number }): boolean =>
+  format >= (FORMAT_OF_CLUSTER_VERSION[clusterVersion] ?? Infinity);
+
 /**
  * Makes builds that predate the cluster version refuse the database. The format never goes down.
  * @returns the new location of the store's row

@@ -3,11 +3,11 @@ import { LogStoreError } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { readRecord, type CheckpointRecord } from '../checkpoint/checkpoint-record.js';
 import { CopiedTuples } from '../connection/copied-tuples.js';
-import { copyOut } from '../connection/pg-internals.js';
+import { copyOut, send, together } from '../connection/statement-batch.js';
 import { checksumOfState, type DurableRow } from './durable-row.js';
 import { entriesOf, nameOf, type LogRow, type LogTail } from './log-row.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
-import { BATCH_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
+import { BATCH_TABLE, CHECKPOINT_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 
 export type StoredState = {
   readonly hardState: HardState;
@@ -23,7 +23,12 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 const PAGE_FILL = 0.875;
 const MIN_PAGE_ROWS = 8;
 const MAX_PAGE_ROWS = 5_000;
-const FIRST_PAGE_ROWS = 64;
+const FIRST_PAGE_BYTES = PAGE_BYTES / 2;
+
+/** SQL for the index after which the rows of the log start, and those that are needed beyond the checkpoint. */
+const CUT = `(SELECT max(cut_index) FROM ${CHECKPOINT_TABLE})`;
+const TAIL_CUT = `greatest(${CUT}, (
+  SELECT max(first_index) - 1 FROM ${BATCH_TABLE} WHERE first_index <= (SELECT max(snapshot_index) FROM ${CHECKPOINT_TABLE})))`;
 
 /** Locks before the snapshot is taken, so that no segment is truncated between reading the log's start and its rows. */
 export const BEGIN_READING = `
@@ -32,6 +37,16 @@ export const BEGIN_READING = `
 
 export const COLUMNS = 'first_index, last_index, first_term, last_term, previous_checksum, checksum, bytes';
 export const COLUMN_COUNT = 7;
+
+const READ_STATE = `SELECT epoch, current_term, voted_for, last_index, last_checksum, state_checksum FROM ${STORE_ROW}`;
+
+const boundedPage = ({ after, maxBytes }: Record<'after' | 'maxBytes', string>): string => `
+  SELECT ${COLUMNS}
+  FROM (
+    SELECT *, sum(octet_length(bytes)) OVER (ORDER BY first_index ROWS UNBOUNDED PRECEDING) AS byte_sum
+    FROM (SELECT * FROM ${BATCH_TABLE} WHERE first_index > ${after} ORDER BY first_index LIMIT ${MAX_PAGE_ROWS}) AS next) AS page
+  WHERE byte_sum - octet_length(bytes) < ${maxBytes}
+  ORDER BY first_index`;
 
 type BatchColumns = {
   readonly first_index: string;
@@ -54,17 +69,18 @@ type StateColumns = {
 
 /**
  * Reads the hard state and the whole log. Verifies each row's checksum, that indexes and the checksum chain are
- * continuous, and that the log runs from the cut to the end recorded by the last write. Reads from one snapshot, so a
- * concurrent claim cannot make the result inconsistent.
+ * continuous, and that the log runs from the cut to the end recorded by the last write. Call it after `BEGIN_READING`,
+ * so that a concurrent claim cannot make the result inconsistent.
  * @throws LogStoreError corrupt, naming the row; fenced
  */
 export async function readState(client: ClientBase, epoch: number): Promise<StoredState> {
-  await client.query(BEGIN_READING);
-  const { currentTerm, votedFor, tail } = await readStateRow(client, epoch);
-  const { record: checkpoint } = await readRecord(client);
+  const [{ currentTerm, votedFor, tail }, { record: checkpoint }, page] = await together([
+    readStateRow(client, epoch),
+    readRecord(client),
+    readFirstPage(client, CUT),
+  ]);
   const entries: LogEntry[] = [];
-  const end = await readLog(client, checkpoint, entries);
-  await client.query('COMMIT');
+  const end = await readLog(client, checkpoint, page, entries);
   assertEnds(end, tail);
   assertCheckpointInLog(checkpoint, tail);
   const hardState = { currentTerm: term(currentTerm), votedFor: votedFor === null ? null : nodeId(votedFor) };
@@ -72,15 +88,22 @@ export async function readState(client: ClientBase, epoch: number): Promise<Stor
 }
 
 /** Reads and verifies only the entries after the checkpoint, within the caller's snapshot. @throws as `readState` does */
-export async function readTail(client: ClientBase, checkpoint: CheckpointRecord, epoch: number): Promise<LogEntry[]> {
-  const { tail } = await readStateRow(client, epoch);
+export async function readTail(client: ClientBase): Promise<Pick<StoredState, 'checkpoint' | 'entries'>> {
+  const [{ record: checkpoint, epoch }, [columns], page] = await together([
+    readRecord(client),
+    send<StateColumns>(client, READ_STATE),
+    readFirstPage(client, TAIL_CUT),
+  ]);
+  const { tail } = stateFrom(columns, epoch);
   assertCheckpointInLog(checkpoint, tail);
   const base = checkpoint.meta ?? checkpoint.base;
-  const row = base.index > checkpoint.base.index ? await readRowBefore(client, base.index + 1) : null;
-  const cut = row === null ? checkpoint.cut : { lastIndex: row.firstIndex - 1, checksum: row.previousChecksum };
+  const rows = new CopiedTuples(page, BATCH_TABLE);
+  const row = base.index > checkpoint.base.index && rows.next(COLUMN_COUNT) ? copiedRow(rows) : null;
+  const hasBase = row !== null && row.firstIndex <= base.index;
+  const cut = hasBase ? { lastIndex: row.firstIndex - 1, checksum: row.previousChecksum } : checkpoint.cut;
   const entries: LogEntry[] = [];
-  assertEnds(await readLog(client, { ...checkpoint, base, cut }, entries), tail);
-  return entries;
+  assertEnds(await readLog(client, { ...checkpoint, base, cut }, page, entries), tail);
+  return { checkpoint, entries };
 }
 
 /** @throws LogStoreError corrupt when the log's last rows are missing, or there are too many */
@@ -124,26 +147,20 @@ export async function readRowBefore(client: ClientBase, index: number): Promise<
 export async function readPageAfter(client: ClientBase, index: number, maxBytes: number): Promise<LogRow[]> {
   const { rows } = await client.query<BatchColumns>({
     name: 'latchkey-bounded-page-1',
-    text: `
-      SELECT ${COLUMNS}
-      FROM (
-        SELECT *, sum(octet_length(bytes)) OVER (ORDER BY first_index ROWS UNBOUNDED PRECEDING) AS byte_sum
-        FROM (SELECT * FROM ${BATCH_TABLE} WHERE first_index > $1 ORDER BY first_index LIMIT $2) AS next) AS page
-      WHERE byte_sum - octet_length(bytes) < $3
-      ORDER BY first_index`,
-    values: [index, MAX_PAGE_ROWS, maxBytes],
+    text: boundedPage({ after: '$1', maxBytes: '$2' }),
+    values: [index, maxBytes],
   });
   return rows.map(rowFrom);
 }
 
-/** @throws LogStoreError corrupt; fenced when the store was claimed since */
-export async function readStateRow(client: ClientBase, epoch: number): Promise<DurableRow> {
-  const { rows } = await client.query<StateColumns>(
-    `SELECT epoch, current_term, voted_for, last_index, last_checksum, state_checksum FROM ${STORE_ROW}`,
-  );
-  const columns = rows[0];
+/** @throws LogStoreError corrupt; fenced when the store was claimed since `epoch`, unless that is null */
+export async function readStateRow(client: ClientBase, epoch: number | null): Promise<DurableRow> {
+  return stateFrom((await send<StateColumns>(client, READ_STATE))[0], epoch);
+}
+
+function stateFrom(columns: StateColumns | undefined, epoch: number | null): DurableRow {
   if (columns === undefined) throw new LogStoreError('corrupt', `${STORE_TABLE} is missing its row`);
-  if (safeIntegerFrom(columns.epoch, 'the epoch') !== epoch) {
+  if (epoch !== null && safeIntegerFrom(columns.epoch, 'the epoch') !== epoch) {
     throw new LogStoreError('fenced', 'another process has claimed the database');
   }
   const state = {
@@ -160,15 +177,23 @@ export async function readStateRow(client: ClientBase, epoch: number): Promise<D
   return state;
 }
 
+/** The server limits its size, because nothing is known about the rows yet. A short log needs no other page. */
+function readFirstPage(client: ClientBase, after: string): Promise<Buffer> {
+  return copyOut(client, boundedPage({ after, maxBytes: `${FIRST_PAGE_BYTES}` }), PAGE_BYTES);
+}
+
 /**
  * Adds the entries after the base to `entries`, and returns the end of the log. Their data points into the fetched
  * buffers.
  */
-async function readLog(client: ClientBase, { base, cut }: CheckpointRecord, entries: LogEntry[]): Promise<LogTail> {
+async function readLog(
+  client: ClientBase,
+  { base, cut }: CheckpointRecord,
+  firstPage: Buffer,
+  entries: LogEntry[],
+): Promise<LogTail> {
   let tail = cut;
-  for (let pageRows = FIRST_PAGE_ROWS; ;) {
-    const query = `SELECT ${COLUMNS} FROM ${BATCH_TABLE} WHERE first_index > ${tail.lastIndex} ORDER BY first_index LIMIT ${pageRows}`;
-    const copied = await copyOut(client, query, PAGE_BYTES);
+  for (let copied = firstPage, pageRows = MAX_PAGE_ROWS; ;) {
     const rows = new CopiedTuples(copied, BATCH_TABLE);
     let rowCount = 0;
     for (; rows.next(COLUMN_COUNT); rowCount += 1) {
@@ -180,9 +205,11 @@ async function readLog(client: ClientBase, { base, cut }: CheckpointRecord, entr
       }
       tail = { lastIndex: row.lastIndex, checksum: row.checksum };
     }
-    if (rowCount < pageRows) return tail;
+    if (rowCount < pageRows && (copied !== firstPage || copied.length < FIRST_PAGE_BYTES)) return tail;
     const fitting = Math.floor((PAGE_FILL * PAGE_BYTES * rowCount) / copied.length);
     pageRows = Math.min(MAX_PAGE_ROWS, Math.max(MIN_PAGE_ROWS, fitting));
+    const query = `SELECT ${COLUMNS} FROM ${BATCH_TABLE} WHERE first_index > ${tail.lastIndex} ORDER BY first_index LIMIT ${pageRows}`;
+    copied = await copyOut(client, query, PAGE_BYTES);
   }
 }
 

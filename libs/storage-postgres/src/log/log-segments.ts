@@ -5,6 +5,7 @@ import { LOG_SEGMENTS, type LogSegment } from './log-writer.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { BATCH_TABLE, CHECKPOINT_TABLE, SEGMENT_TABLES } from '../schema-names.js';
 import { horizonOfReaders } from '../upkeep/snapshot-holders.js';
+import { send } from '../connection/statement-batch.js';
 
 /**
  * How long to wait for the lock on a segment that is still in use, by a log write in flight or a user's query. Short,
@@ -49,7 +50,8 @@ export class LogSegments {
   /** Selects the segment that holds the last row. Call after a load. */
   async findCurrent(client: ClientBase): Promise<void> {
     this.cuts.clear();
-    const { rows } = await client.query<{ readonly segment: number }>(
+    const rows = await send<{ readonly segment: number }>(
+      client,
       `SELECT segment FROM (${LAST_ROWS}) AS s WHERE last_row IS NOT NULL ORDER BY last_row DESC LIMIT 1`,
     );
     this.inUse = LOG_SEGMENTS[rows[0]?.segment ?? 0] ?? firstOf(LOG_SEGMENTS);

@@ -6,6 +6,7 @@ import { configure } from '../connection/session-setup.js';
 import type { LogRow } from './log-row.js';
 import { BATCH_TABLE, SEGMENT_TABLES, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 import type { StatementValue } from '../connection/statement-bytes.js';
+import { send, together } from '../connection/statement-batch.js';
 
 /** One persist step, ready to be written. */
 export type LogWrite = {
@@ -147,9 +148,10 @@ export async function fenced(
  * locations: a plan made for a table of one page would scan it, even after a long transaction has added thousands.
  */
 export async function locateStoreRow(client: ClientBase, epoch: number): Promise<RowLocation | null> {
-  await configure(client, { enable_seqscan: 'off' });
-  const text = `SELECT ctid AS place FROM ${STORE_ROW} AND epoch = $1`;
-  const { rows } = await client.query<{ readonly place: RowLocation }>(text, [epoch]);
+  const [, rows] = await together([
+    configure(client, { enable_seqscan: 'off' }),
+    send<{ readonly place: RowLocation }>(client, `SELECT ctid AS place FROM ${STORE_ROW} AND epoch = ${epoch}`),
+  ]);
   return rows[0]?.place ?? null;
 }
 

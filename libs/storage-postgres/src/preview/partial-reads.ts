@@ -5,25 +5,23 @@ import { lookUp } from '../checkpoint/row-lookups.js';
 import { checkedRow } from '../checkpoint/row-source.js';
 import { STATE_ROWS } from '../checkpoint/row-tables.js';
 import { CopiedTuples } from '../connection/copied-tuples.js';
-import { copyOut } from '../connection/pg-internals.js';
-import { PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
+import { copyOut } from '../connection/statement-batch.js';
+import { CHECKPOINT_TABLE, PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 
 const EXPECTED_BYTES = 64 * 1024;
 /** The layout of a version's row is in libs/state-machine/src/rows/state-rows.ts. */
 const VERSIONS = 4;
+/** Null before the first checkpoint. */
+const GENERATION = `(SELECT generation FROM ${CHECKPOINT_TABLE} WHERE membership IS NOT NULL)`;
 
 const literal = (bytes: Buffer): string => `decode('${bytes.toString('hex')}', 'hex')`;
 const inSection = (section: number): string =>
   `key >= ${literal(Buffer.of(section))} AND key < ${literal(Buffer.of(section + 1))}`;
 
 /** Reads whole sections other than that of the versions, in key order. @throws LogStoreError corrupt */
-export async function readSections(
-  client: ClientBase,
-  generation: number,
-  sections: readonly number[],
-): Promise<StateRow[]> {
+export async function readSections(client: ClientBase, sections: readonly number[]): Promise<StateRow[]> {
   const select = (section: number): string =>
-    `(SELECT ${STATE_ROWS.columns} FROM ${ROW_TABLE} WHERE generation = ${generation} AND ${inSection(section)} ORDER BY key)`;
+    `(SELECT ${STATE_ROWS.columns} FROM ${ROW_TABLE} WHERE generation = ${GENERATION} AND ${inSection(section)} ORDER BY key)`;
   const copied = await copyOut(client, sections.map(select).join(' UNION ALL '), EXPECTED_BYTES);
   const tuples = new CopiedTuples(copied, ROW_TABLE);
   const rows: StateRow[] = [];

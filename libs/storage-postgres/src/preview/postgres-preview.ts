@@ -1,5 +1,5 @@
 import { LogStoreError, type StateRow, type StorePreview } from '@latchkey/replica';
-import type { ClientBase } from 'pg';
+import { escapeLiteral, type ClientBase } from 'pg';
 import { readRecord, type CheckpointRecord } from '../checkpoint/checkpoint-record.js';
 import { BEGIN_VIEW } from '../checkpoint/checkpoint-view.js';
 import { shownAddress } from '../connection/database-address.js';
@@ -11,6 +11,8 @@ import { claimedByAnother } from '../identity/identity-record.js';
 import { readTail } from '../log/log-reader.js';
 import { BATCH_TABLE, IDENTITY_TABLE, ROW_TABLE, STORE_ROW } from '../schema-names.js';
 import { readCurrentVersions, readSections } from './partial-reads.js';
+import { begin, send, together } from '../connection/statement-batch.js';
+import { takeReserved } from '../connection/takeover-connections.js';
 
 /** A store whose leases are known to continue: its owner, its id and its `PLACE`. */
 type JudgedStore = { readonly owner: string; readonly storeId: string; readonly place: string };
@@ -21,9 +23,9 @@ const BEGIN_PREVIEW = `
   SET LOCAL lock_timeout = 500;
   LOCK TABLE ${BATCH_TABLE}, ${ROW_TABLE} IN ACCESS SHARE MODE`;
 
-const SELECT_IF_JUDGED = `SELECT FROM ${STORE_ROW} AND owner = $1 AND store_id = $2 AND ${PLACE} = $3`;
-/** It commits a write, because a primary that has lost its synchronous replica in a failover still serves reads. */
-const CONFIRM = `UPDATE ${IDENTITY_TABLE} SET owner = $1 WHERE owner = $1 AND EXISTS (${SELECT_IF_JUDGED})`;
+const selectIfJudged = ({ owner, storeId, place }: JudgedStore): string => `
+  SELECT FROM ${STORE_ROW} AND owner = ${escapeLiteral(owner)} AND store_id = ${escapeLiteral(storeId)}
+    AND ${PLACE} = ${escapeLiteral(place)}`;
 
 /** A second one for the preview, and those that the load may have yet to open: for the log, a view and a `LockWatch`. */
 const WANTED_CONNECTIONS = 4;
@@ -49,22 +51,25 @@ export class PostgresPreview implements StorePreview {
   read(sections: readonly number[]): ReturnType<StorePreview['read']> {
     this.end ??= new Promise((resolve) => (this.onEnded = resolve));
     return this.inTurn(async (client) => {
-      await client.query(BEGIN_PREVIEW);
-      await this.asOwner(client, SELECT_IF_JUDGED);
-      const { record, epoch } = await readRecord(client);
-      const rows = record.meta === null ? [] : await readSections(client, record.generation, sections);
-      const tail = await readTail(client, record, epoch);
+      const [, , { checkpoint, entries }, rows] = await together([
+        begin(client, BEGIN_PREVIEW),
+        this.assertJudged(client),
+        readTail(client),
+        readSections(client, sections),
+      ]);
       await client.query('COMMIT');
-      this.checkpoint = record;
-      return { rows, tail };
+      this.checkpoint = checkpoint;
+      return { rows, tail: entries };
     });
   }
 
   async readCurrentVersions(prefixes: readonly string[]): Promise<readonly StateRow[]> {
     const search: Work<StateRow[]> = async (client) => {
-      await client.query(BEGIN_VIEW);
-      await this.asOwner(client, SELECT_IF_JUDGED);
-      const { record, epoch } = await readRecord(client);
+      const [, , { record, epoch }] = await together([
+        begin(client, BEGIN_VIEW),
+        this.assertJudged(client),
+        readRecord(client),
+      ]);
       if (record.meta?.index !== this.checkpoint?.meta?.index)
         throw new LogStoreError('unavailable', 'a later checkpoint has been saved');
       const rows = await readCurrentVersions(client, { ...record, epoch, owner: this.options.owner }, prefixes);
@@ -76,8 +81,12 @@ export class PostgresPreview implements StorePreview {
     return rowCount === 0 ? this.connected('history', search) : this.inTurn(search);
   }
 
-  confirmClaim(): Promise<void> {
-    return this.inTurn((client) => this.asOwner(client, CONFIRM));
+  /** It commits a write, because a primary that has lost its synchronous replica in a failover still serves reads. */
+  async confirmClaim(): Promise<void> {
+    const text = `UPDATE ${IDENTITY_TABLE} SET owner = $1 WHERE owner = $1 AND EXISTS (${selectIfJudged(this.options)})`;
+    await this.inTurn(async (client) => {
+      if ((await client.query(text, [this.options.owner])).rowCount !== 1) throw claimedByAnother();
+    });
   }
 
   close(): void {
@@ -95,17 +104,16 @@ export class PostgresPreview implements StorePreview {
     return result;
   }
 
-  private async asOwner(client: ClientBase, statement: string): Promise<void> {
-    const { owner, storeId, place } = this.options;
-    const { rowCount } = await client.query(statement, [owner, storeId, place]);
-    if (rowCount !== 1) throw claimedByAnother();
+  private async assertJudged(client: ClientBase): Promise<void> {
+    if ((await send(client, selectIfJudged(this.options))).length !== 1) throw claimedByAnother();
   }
 
   private async connected<Result>(purpose: 'claim' | 'history', work: Work<Result>): Promise<Result> {
     const { url, nodeId } = this.options;
     let connection = this.connections.get(purpose);
     try {
-      connection ??= await StoreConnection.open(url, sessionName(nodeId, purpose));
+      connection ??=
+        (await takeReserved(url, 'preview')) ?? (await StoreConnection.open(url, sessionName(nodeId, purpose)));
       if (this.isClosed) throw new LogStoreError('unavailable', 'the load has ended');
       this.connections.set(purpose, connection);
       return await work(connection.client);

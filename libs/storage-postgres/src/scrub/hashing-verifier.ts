@@ -41,7 +41,7 @@ export class HashingVerifier implements StoreVerifier {
   private async *pages(maxBytes: number): AsyncIterable<VerifiedPage> {
     const inLog: Reader = (read) => this.use(BATCH_TABLE, ({ client }) => read(client));
     const inState: Reader = (read) => this.use(STATE_TABLES, ({ client }) => read(client));
-    yield await this.use(IDENTITY_TABLE, ({ runner }) => verifyIdentity(runner.manager));
+    yield await this.use(IDENTITY_TABLE, ({ client }) => verifyIdentity(client));
     const cut = await inLog((client) => underClaim(this.logStore, client, (epoch) => verifyLogChain(client, epoch)));
     yield* this.log.pass(inLog, `first_index > ${cut}`, maxBytes);
     for (let isComplete = false; !isComplete;) {

@@ -2,7 +2,6 @@
 import { invariant, InvariantViolation } from '@latchkey/raft';
 import { LogStoreError, type VerifiedPage } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
-import type { EntityManager } from 'typeorm';
 import { refusalOf } from '../checkpoint/checkpoint-save.js';
 import { shownAddress } from '../connection/database-address.js';
 import { storeFailure } from '../connection/postgres-failure.js';
@@ -14,10 +13,10 @@ import { IDENTITY_TABLE, PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 /** The name in reports for the two state tables, which are read together. */
 export const STATE_TABLES = `${ROW_TABLE} and ${PAGE_TABLE}`;
 
-export async function verifyIdentity(manager: EntityManager): Promise<VerifiedPage> {
-  await readSelf(manager);
-  const peers = await readPeers(manager);
-  const claims = await readClaims(manager);
+export async function verifyIdentity(client: ClientBase): Promise<VerifiedPage> {
+  await readSelf(client);
+  const peers = await readPeers(client);
+  const claims = await readClaims(client);
   return { table: IDENTITY_TABLE, rowCount: 1 + peers.length + claims.length, byteCount: 0 };
 }
 

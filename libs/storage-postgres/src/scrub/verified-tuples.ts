@@ -4,7 +4,7 @@ import type { VerifiedPage } from '@latchkey/replica';
 import { escapeLiteral, type ClientBase } from 'pg';
 import type { RowTable } from '../checkpoint/row-source.js';
 import { CopiedTuples } from '../connection/copied-tuples.js';
-import { copyOut } from '../connection/pg-internals.js';
+import { copyOut } from '../connection/statement-batch.js';
 
 export type ScrubbedTable = Omit<RowTable, 'read'> & {
   /** Reads the columns of one tuple. @throws LogStoreError corrupt */

@@ -15,6 +15,8 @@ import { refusePartialStore } from '../copies/restore-progress.js';
 import { claimStore, migrate, type StoreOwnership } from '../identity/store-claim.js';
 import { RosterSession } from './roster-session.js';
 import { checkStore, createRosterTable, stopAnalyzingStore } from './roster-table.js';
+import { together } from '../connection/statement-batch.js';
+import { endReserve, openReserve, passOn, takeReserved } from '../connection/takeover-connections.js';
 
 export type PostgresRosterOptions = StoreOwnership & { readonly url: string; readonly copies?: CopyWatch };
 
@@ -72,19 +74,26 @@ export class PostgresRoster implements Roster {
   async claim(owner: string, previousOwner: string | null): Promise<void> {
     const { options } = this;
     try {
-      const connection = await openWithSpares(options.url, sessionName(options.nodeId, 'claim'));
+      if (options.copies !== undefined) openReserve(options.url, options.nodeId);
+      const connection =
+        (await takeReserved(options.url, 'step')) ??
+        (await openWithSpares(options.url, sessionName(options.nodeId, 'claim')));
       const watch = new LockWatch(
         { ...options, lockCheckIntervalMs: CLAIM_LOCK_CHECK_MS },
         { owner: () => previousOwner, delaysReload: () => true },
       );
       await watch
         .during(connection, async () => {
-          await refusePartialStore(connection.client);
-          await checkStore(connection, options);
+          await together([refusePartialStore(connection.client, true), checkStore(connection, options)]);
           await claimStore(connection, options, { owner, previousOwner });
         })
-        .finally(() => void connection.end());
+        .catch((error: unknown) => {
+          void connection.end();
+          throw error;
+        });
+      void passOn(connection);
     } catch (error) {
+      void endReserve(options.url);
       if (!(error instanceof LogStoreError && error.code === 'fenced')) throw this.failure(error);
     }
   }
@@ -99,6 +108,7 @@ export class PostgresRoster implements Roster {
 
   async close(): Promise<void> {
     this.isClosed = true;
+    void endReserve(this.options.url);
     await this.session?.end();
   }
 

@@ -1,8 +1,10 @@
 import { LogStoreError } from '@latchkey/replica';
+import { escapeLiteral } from 'pg';
 import { MIGRATION_LOCK } from '../connection/session-names.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 import { checkOwnership, type StoreOwnership } from '../identity/store-claim.js';
 import { PEER_TABLE, PROCESS_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
+import { ahead, send, together } from '../connection/statement-batch.js';
 
 /** Not a migration, so that the store of a node without standbys stays as it is. */
 export async function createRosterTable({ client }: StoreConnection): Promise<void> {
@@ -35,14 +37,14 @@ export async function stopAnalyzingStore({ client }: StoreConnection): Promise<v
  */
 export async function checkStore(connection: StoreConnection, ownership: StoreOwnership): Promise<boolean> {
   const { client } = connection;
-  if ((await client.query(`SELECT FROM ${STORE_ROW}`)).rowCount === 0) return false;
-  await checkOwnership(
-    connection,
-    ownership,
-    '; check LATCHKEY_DATABASE_URL, LATCHKEY_NODE_ID and LATCHKEY_CLUSTER_ID',
+  const advice = '; check LATCHKEY_DATABASE_URL, LATCHKEY_NODE_ID and LATCHKEY_CLUSTER_ID';
+  const others = `SELECT node FROM ${PEER_TABLE} WHERE node <> ${escapeLiteral(ownership.nodeId)} ORDER BY node`;
+  const stores = send(client, `SELECT FROM ${STORE_ROW}`);
+  const checks = ahead(
+    together([checkOwnership(client, ownership, advice), send<{ readonly node: string }>(client, others)]),
   );
-  const others = `SELECT node FROM ${PEER_TABLE} WHERE node <> $1 ORDER BY node`;
-  const { rows } = await client.query<{ readonly node: string }>(others, [ownership.nodeId]);
+  if ((await stores).length === 0) return false;
+  const [, rows] = await checks;
   if (rows.length === 0) return true;
   const names = rows.map(({ node }) => node).join(', ');
   throw new LogStoreError('foreign', `LATCHKEY_STANDBY is for a cluster of one node, but this one also has ${names}`);
