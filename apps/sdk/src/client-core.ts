@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { InstanceInfo, RequestFrame } from '@latchkey/contracts';
 import { EventHub, type ClientEvents } from './client-events.js';
+import type { ClientPlatform } from './client-platform.js';
 import type { ClientSettings } from './client-settings.js';
 import type { ConfigParts } from './config/config-parts.js';
 import { ReaderRegistry } from './config/readers/reader-registry.js';
@@ -22,12 +23,9 @@ import {
   errorFromBody,
 } from './errors/latchkey-error.js';
 import { InstanceRegistrar } from './instance/instance-registrar.js';
-import type { JobClock } from './jobs/job-clock.js';
 import { QueueClient } from './locks/queue-client.js';
 import { LocalMutexes } from './locks/local-mutexes.js';
-import type { Clock } from './ports/clock.js';
 import type { ConnectionEnd, Connector } from './ports/connector.js';
-import type { Heartbeat } from './ports/heartbeat.js';
 import { isForLeader } from './requests/operation-traits.js';
 import { RequestPipeline } from './requests/request-pipeline.js';
 import { HeartbeatStarter } from './session/heartbeat-starter.js';
@@ -37,25 +35,15 @@ import { SessionKeeper } from './session/session-keeper.js';
 import { listenForAbort, stopListening } from './shared-signal.js';
 import { WatchHub } from './watch/watch-hub.js';
 import { TimedHolds } from './locks/timed/timed-holds.js';
+import { StartedWork } from './work/started-work.js';
 
 /** How long `close()` tries to end the session on the cluster. */
 export const CLOSE_TIMEOUT_MS = 2_000;
 
-/** Everything that differs between a process on Node and a simulated one. */
-export type ClientPlatform = {
-  readonly clock: Clock;
-  readonly connector: Connector;
-  readonly heartbeat: Heartbeat;
-  /** Returns a random number in [0, 1). */
-  readonly random: () => number;
-  readonly newLeaseId: () => string;
-  /** Default: the global `Date` and `setTimeout`. */
-  readonly jobClock?: JobClock;
-};
-
 /** The parts of one client, wired together. Uses no clock or socket of Node: the simulator runs it under virtual time. */
 export class ClientCore {
   readonly events = new EventHub<ClientEvents>();
+  readonly work: StartedWork = new StartedWork();
   readonly requests: RequestPipeline;
   readonly watches: WatchHub;
   readonly queues: QueueClient;
@@ -119,12 +107,15 @@ export class ClientCore {
       limitReached: (error) => this.requests.refuseWaitingWrites(error),
       failed: (error) => this.#rejectOpening(error),
     });
-    const { requests, watches, granter } = this;
+    const { requests, watches, granter, work } = this;
+    const sleeps = new Sleeps(clock);
     const { sessionTtlMs } = settings;
     this.queues = new QueueClient({
       requests,
       watches,
       clock,
+      work,
+      sleeps,
       mutexes: new LocalMutexes(clock),
       instance: this.instance,
       sessions: this.sessions,
@@ -135,10 +126,9 @@ export class ClientCore {
     });
     this.timedHolds = new TimedHolds({ clock, requests, granter, newLeaseId });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.sessions, sessionTtlMs });
-    const sleeps = new Sleeps(clock);
     const readers = new ReaderRegistry({ requests, sleeps, clock, random });
     const observed = observeReveals(observeConfigWrites(requests), readers);
-    this.config = { requests: observed, watches, sleeps, readers, endpoints: this.#endpoints, whyUnanswered };
+    this.config = { requests: observed, watches, sleeps, work, readers, endpoints: this.#endpoints, whyUnanswered };
   }
 
   get session(): KeptLease | null {

@@ -2,7 +2,7 @@
  * The parts of the client that do not need Node: everything except sockets, worker threads and the real clock. For code
  * that brings its own platform, as the simulator does.
  */
-export type { ClientPlatform } from './client-core.js';
+export type { ClientPlatform } from './client-platform.js';
 export { ClientCore } from './client-core.js';
 export type { ClientSettings } from './client-settings.js';
 export type { LiveConfig } from './config/live-config.js';

@@ -28,7 +28,7 @@ export { Lock } from './locks/lock.js';
 export { TimedHold, type ExtendOptions } from './locks/timed/timed-hold.js';
 export { TimedLockHandle, type TimedLockContext, type TimedLockOptions } from './locks/timed/timed-lock-handle.js';
 
-export type { CampaignOptions } from './elections/election-handle.js';
+export type { CampaignOptions, ElectionRunOptions } from './elections/election-handle.js';
 export { ElectionHandle } from './elections/election-handle.js';
 export type { Leader } from './elections/election-observer.js';
 export { Leadership } from './elections/leadership.js';
@@ -147,3 +147,4 @@ export type {
 export type { ConsistencyOptions } from './requests/read-consistency.js';
 export type { RevealOptions } from './config/secrets/reveal.js';
 export { SECRET_MASK } from '@latchkey/contracts';
+export type { ShutdownOptions, ShutdownResult } from './work/shutdown.js';

@@ -35,6 +35,7 @@ import { PartitionGroup } from './partitions/partition-group.js';
 import type { PartitionOptions } from './partitions/partition-options.js';
 import { CONSISTENCY_RULES, consistencyField, type ConsistencyOptions } from './requests/read-consistency.js';
 import { TimedLockHandle, type TimedLockOptions } from './locks/timed/timed-lock-handle.js';
+import { ClientShutdown, type ShutdownOptions, type ShutdownResult } from './work/shutdown.js';
 
 const checkLease = optionCheck<{ readonly ttlMs: number }>('lease', { ttlMs: CHECKED_LATER });
 const checkList = optionCheck<ConsistencyOptions>('listLocks', CONSISTENCY_RULES);
@@ -59,7 +60,7 @@ export type ClientStatus = {
 
 /**
  * A client of a Latchkey cluster: one connection, one session, any number of locks, watches and calls. Made by `connect`. It keeps the
- * process alive until `close()`.
+ * process alive until `shutdown()` or `close()`.
  */
 export class Latchkey implements AsyncDisposable {
   /** Raw keys, transactions and watches. */
@@ -143,7 +144,7 @@ export class Latchkey implements AsyncDisposable {
 
   /** The election with this name. */
   election(name: string): ElectionHandle {
-    return new ElectionHandle(name, this.core.queues, this.core.requests, this.core.watches);
+    return new ElectionHandle(name, this.core);
   }
 
   /** A group of partitions, which its members share among themselves. Costs nothing until it is used. */
@@ -260,9 +261,21 @@ export class Latchkey implements AsyncDisposable {
     return this.core.events.on(name, listener);
   }
 
-  /** Ends the session, so that its locks, except timed ones, are free at once, and settles everything still pending. Takes 2 s at most. May be called again. */
+  /**
+   * Stops schedules and campaigns, asks leaders and partitions to finish, and closes the client when every running function has
+   * returned and every lock, except a timed one, has been released. After `timeoutMs`, it aborts the rest, and warns.
+   * A second call joins the first, and `close()` cuts it short.
+   */
+  shutdown(options: ShutdownOptions = {}): Promise<ShutdownResult> {
+    return ClientShutdown.of(this.core).inOrder(options);
+  }
+
+  /**
+   * Ends the session, so that its locks, except timed ones, are free at once, and settles everything still pending. Takes 2 s at most.
+   * May be called again. It waits for no running function, so stop a service with `shutdown()`.
+   */
   close(): Promise<void> {
-    return this.core.close();
+    return ClientShutdown.of(this.core).atOnce();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -171,7 +171,8 @@ class InProcessCluster implements TestCluster {
 
   private async closeOnce(): Promise<void> {
     let areClosed = false;
-    void Promise.allSettled([...this.clients.keys()].map((client) => client.close())).then(() => (areClosed = true));
+    // Through the core, which does not warn of running functions: no other process can follow them here.
+    void Promise.allSettled([...this.clients.values()].map(({ core }) => core.close())).then(() => (areClosed = true));
     try {
       await this.skipUntil('close its clients', () => areClosed);
     } finally {

@@ -1,5 +1,12 @@
 import { InvalidArgumentError } from '@latchkey/sdk';
-import { ClientCore, MainThreadHeartbeat, type ClientSettings, type Clock, type Connector } from '@latchkey/sdk-core';
+import {
+  ClientCore,
+  MainThreadHeartbeat,
+  type ClientPlatform,
+  type ClientSettings,
+  type Clock,
+  type Connector,
+} from '@latchkey/sdk-core';
 import { InProcessConnection } from './in-process-connection.js';
 import { endpointOf, type TestNode } from './test-node.js';
 
@@ -8,7 +15,7 @@ type Cluster = {
   readonly nodes: readonly TestNode[];
   readonly newLeaseId: () => string;
   readonly random: () => number;
-};
+} & Pick<ClientPlatform, 'jobClock'>;
 
 /** The production client on the cluster's clock, with in-process connections. */
 export class TestClient {
@@ -17,7 +24,7 @@ export class TestClient {
   isPartitioned = false;
 
   /** @throws InvalidArgumentError for an endpoint outside the cluster */
-  constructor({ clock, nodes, newLeaseId, random }: Cluster, settings: ClientSettings) {
+  constructor({ clock, nodes, random, ...platform }: Cluster, settings: ClientSettings) {
     const { endpoints } = settings;
     for (const endpoint of endpoints) nodeAt(nodes, endpoint);
     const connector: Connector = {
@@ -26,7 +33,7 @@ export class TestClient {
     };
     const parts = { clock, connector, random };
     const heartbeat = new MainThreadHeartbeat({ ...parts, endpoints, credentials: settings.credentials?.() ?? {} });
-    this.core = new ClientCore({ ...parts, heartbeat, newLeaseId }, settings);
+    this.core = new ClientCore({ ...parts, ...platform, heartbeat }, settings);
   }
 
   get isWaiting(): boolean {

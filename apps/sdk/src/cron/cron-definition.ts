@@ -3,7 +3,7 @@ import type { Schedule } from '@latchkey/job-status';
 import type { JobClock } from '../jobs/job-clock.js';
 import type { JobLog } from '../jobs/job-logger.js';
 import type { Problems } from '../jobs/problems.js';
-import type { OwnRequest } from '../jobs/started-work.js';
+import type { OwnRequest } from '../work/started-work.js';
 import type { KvClient } from '../kv/kv-client.js';
 import type { LockContext, LockHandle } from '../locks/lock-handle.js';
 

@@ -5,12 +5,13 @@ import { logError } from '../jobs/failures.js';
 import { GLOBAL_CLOCK } from '../jobs/job-clock.js';
 import { logTo, type JobLogger } from '../jobs/job-logger.js';
 import { Problems } from '../jobs/problems.js';
-import { StartedWork, type OwnRequest } from '../jobs/started-work.js';
-import { childController } from '../jobs/waiting.js';
-import { enclosingFrames } from '../locks/call-chain.js';
+import { childController, untilAborted } from '../jobs/waiting.js';
+import { enclosingEntries, enclosingFrames } from '../locks/call-chain.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../option-checks.js';
+import type { OwnRequest } from '../work/started-work.js';
+import type { StopMode } from '../work/work.js';
 import { doNothing } from './claim-storage.js';
-import type { CronContext, CronFunction, CronHost, CronRetry } from './cron-definition.js';
+import type { CronDefinition, CronFunction, CronHost, CronRetry } from './cron-definition.js';
 import { invalid, readFlag, readPolicy, withNamedZone } from './cron-options.js';
 import { CronScheduler } from './cron-scheduler.js';
 import { parseSchedule } from './schedule.js';
@@ -43,8 +44,8 @@ export type CronCallOptions = Omit<CronOptions, 'disabled' | 'catchUp'> & {
 export interface CronJob extends AsyncDisposable {
   readonly name: string;
   /**
-   * Stops scheduling the job on this replica, and resolves when its current run has ended or been handed over. Call it
-   * first in a shutdown, before you close the client or anything that the run uses.
+   * Stops scheduling the job on this replica, and resolves when its current run has ended or been handed over.
+   * `shutdown()` does this for every job.
    */
   stop(): Promise<void>;
 }
@@ -85,7 +86,7 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
       schedules: [withNamedZone(name, { expression, timeZone }, log)],
       ...readPolicy('cron', options),
       work,
-      call: callJob<CronContext>,
+      call: callAsWork(core, name),
     };
     const life = childController(core.closing);
     const stopping = life.signal;
@@ -93,7 +94,7 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
     const problems = new Problems(stopping, log, clock);
     const host = { client, clock, log, stopping, problems, areProvidersUp: true };
     const draining = new AbortController();
-    const started = StartedWork.of(core);
+    const started = core.work;
     const ownRequest = (): OwnRequest | undefined => [...started.requests].findLast((each) => each.name === name);
     const shutdown = { began: started.shutdown.signal, draining: draining.signal, ownRequest };
     const scheduler = new CronScheduler({ ...host, shutdown }, job);
@@ -107,23 +108,35 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
       if (!enclosingFrames().some(({ entry }) => entry?.parts.name === turns.scope.claims.keys.claim)) await running;
     };
     names.add(name);
-    await scheduler.prepare().catch(async (error: unknown) => {
-      await stop();
-      throw error;
-    });
+    const { signal: ending } = started.ending;
+    await (stopping.aborted ? scheduler.prepare() : untilAborted(scheduler.prepare(), ending)).catch(
+      async (error: unknown) => {
+        await stop();
+        throw error;
+      },
+    );
+    if (ending.aborted) return { name, stop, [Symbol.asyncDispose]: stop };
     await new Promise<void>((announced) => {
       running = inBackground(() => scheduler.run(announced)).catch((error: unknown) => {
         if (!stopping.aborted) logError(log, `${name} has stopped`, error);
       });
     });
-    const drain = async (mode: string): Promise<void> => {
+    const drain = async (mode: StopMode): Promise<void> => {
       // A hook may wait for the next fire time, and without `catchUp` there is nothing to hand over.
       if (job.catchUp || mode === 'wait') draining.abort();
-      await turns.current?.over;
+      await (mode === 'end' ? stop() : turns.current?.over);
     };
     // No program for 0.6 has these options, so no hook relies on such a job going on.
     const stopsEarly = job.runsAll || job.retry !== undefined;
-    void running.then(started.add({ label: name, stopsEarly, stop: drain }));
+    const service = started.add({ kind: 'service', name, stopsEarly, stop: drain });
+    void running.then(() => service.end());
     return { name, stop, [Symbol.asyncDispose]: stop };
+  };
+}
+
+function callAsWork(core: ClientCore, name: string): CronDefinition['call'] {
+  return (work, context) => {
+    const entry = enclosingEntries(core.queues).at(-1);
+    return core.work.call(entry?.parts.name ?? name, entry, () => callJob(work, context));
   };
 }

@@ -4,7 +4,7 @@ import { observeCronRun } from '../diagnostics/channels.js';
 import { hasCode, LockNotHeldError } from '../errors/latchkey-error.js';
 import { isCausedBy, logError } from '../jobs/failures.js';
 import { sleepUntil } from '../jobs/job-clock.js';
-import type { OwnRequest } from '../jobs/started-work.js';
+import type { OwnRequest } from '../work/started-work.js';
 import { childController, whenAborted } from '../jobs/waiting.js';
 import { watchUncaughtErrors } from '../partitions/uncaught-errors.js';
 import type { Hold, JobScope } from './client-adapter.js';

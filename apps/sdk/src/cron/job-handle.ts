@@ -4,7 +4,6 @@ import type { ControlOptions, JobControlResult, JobEvent, JobRun, JobSource } fr
 import type { DismissOptions, JobStatus, RunJobOptions } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
 import { withControlStore } from '../jobs/sdk-control-store.js';
-import { StartedWork } from '../jobs/started-work.js';
 import { kindOf } from '../kv/exact-json.js';
 import { CHECKED_LATER, FUNCTION, optionCheck, SIGNAL, warningOnly } from '../option-checks.js';
 import { invalid } from './cron-options.js';
@@ -53,7 +52,7 @@ export class JobHandle {
    */
   run(options: RunJobOptions = {}): Promise<JobRun> {
     options = checkRun(options);
-    const { requests, shutdown } = StartedWork.of(this.core);
+    const { requests, shutdown } = this.core.work;
     const own = { name: this.name, isDuringShutdown: shutdown.signal.aborted, isLeftToOthers: false };
     requests.add(own);
     const run = withControlStore(this.core, (store) => runJob(store, this.name, options, () => own.isLeftToOthers));

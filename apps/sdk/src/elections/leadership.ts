@@ -16,7 +16,7 @@ export class Leadership implements AsyncDisposable {
     return this.entry.fencingToken;
   }
 
-  /** Aborts when leadership is lost, before another candidate can be elected, and on resigning. */
+  /** Aborts when leadership is lost, before another candidate can be elected; on resigning; and when `shutdown()` asks the leader to finish. */
   get signal(): AbortSignal {
     return this.entry.signal;
   }

@@ -50,11 +50,6 @@ export class RunningWork {
     }
   }
 
-  /** Forgets the work that runs now. */
-  abandon(): void {
-    this.#labels.clear();
-  }
-
   /** Waits for the work that runs now, not for work added later. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#labels.keys());

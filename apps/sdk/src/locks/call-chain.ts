@@ -1,13 +1,14 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Work } from '../work/work.js';
 import type { HeldEntry } from './held-entry.js';
 
-/** One `run` call. Its entry is null once the function has ended. */
-export type Frame = { readonly client: object; entry: HeldEntry | null };
+/** One call of a function. Only a lock's `run` has an entry, and only until the function has ended. */
+export type Frame = { readonly client: object; readonly work: Work; entry: HeldEntry | null };
 
 /** The process has a single store, because each `AsyncLocalStorage` adds to the cost of every promise. */
 const frames = new AsyncLocalStorage<readonly Frame[]>();
 
-/** The `run` calls whose async context the caller has, outermost first. */
+/** The calls whose async context the caller has, outermost first. */
 export const enclosingFrames = (): readonly Readonly<Frame>[] => frames.getStore() ?? [];
 
 /** The entries of the client's `run` calls that enclose the caller and have not ended, outermost first. */
@@ -19,18 +20,14 @@ export function enclosingEntries(client: object): readonly HeldEntry[] {
   return entries;
 }
 
-export async function runHolding<Result>(
-  client: object,
-  entry: HeldEntry,
-  work: () => Promise<Result> | Result,
-): Promise<Result> {
-  const frame: Frame = { client, entry };
-  const outer = frames.getStore()?.filter((each) => each.entry !== null) ?? [];
+export async function runHolding<Result>(frame: Frame, work: () => Promise<Result> | Result): Promise<Result> {
+  const outer = frames.getStore()?.filter((each) => each.work.isRunning) ?? [];
   try {
     return await frames.run([...outer, frame], work);
   } finally {
     // Timers and tasks that `work` started keep the context, but are no longer part of the chain.
     frame.entry = null;
+    frame.work.end();
   }
 }
 

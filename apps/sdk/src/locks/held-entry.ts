@@ -24,7 +24,7 @@ export type HeldEntryParts = {
  */
 export class HeldEntry {
   readonly fencingToken: number;
-  /** Its index in `HeldEntries`. */
+  /** Its position among the client's held entries. */
   index = -1;
   /** How many `Lock` objects share it through re-entrance. */
   users = 0;
@@ -95,6 +95,11 @@ export class HeldEntry {
     this.#controller?.abort(this.#whyEnded());
     this.#released = this.parts.giveBack(this);
     return this.#released;
+  }
+
+  /** Aborts the signal, but keeps the entry, so that its holder can finish. */
+  askToStop(reason: unknown): void {
+    if (!this.signal.aborted) this.#controller?.abort(reason);
   }
 
   lose(error: Error): void {

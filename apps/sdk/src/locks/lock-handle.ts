@@ -84,8 +84,9 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
     const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
     // A call that re-enters the lock stays in the context that it has.
     const around = pending === entry ? undefined : entry.around;
+    const frame = { client: this.queues, entry, work: this.queues.work.add({ kind: 'run', name: this.name, entry }) };
     try {
-      return await runHolding(this.queues, entry, around === undefined ? call : () => around(call));
+      return await runHolding(frame, around === undefined ? call : () => around(call));
     } finally {
       await lock[Symbol.asyncDispose]();
     }

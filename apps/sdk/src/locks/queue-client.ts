@@ -1,14 +1,16 @@
 import { MAX_WAIT_MS, type ClientRequest, type InstanceInfo, type WireQueueEntry } from '@latchkey/contracts';
+import type { Sleeps } from '../config/sleeps.js';
+import { DenseSet } from '../dense-set.js';
 import { ClientClosedError, LatchkeyError, UnavailableError, hasCode } from '../errors/latchkey-error.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { AbandonedLeases } from '../session/abandoned-leases.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import type { SessionKeeper } from '../session/session-keeper.js';
-import { listenForAbort, stopListening } from '../shared-signal.js';
 import type { WatchHub } from '../watch/watch-hub.js';
+import { LockWaits, type Wait } from '../work/lock-waits.js';
+import type { StartedWork } from '../work/started-work.js';
 import { HeldEntry } from './held-entry.js';
-import { HeldEntries } from './held-entries.js';
 import type { LocalMutexes, MutexGuard } from './local-mutexes.js';
 import { EntryWatches } from './entry-watches.js';
 import { acquireRequest, releaseRequest, type EntryTarget, type EntryRequest } from './entry-request.js';
@@ -31,6 +33,8 @@ export type QueueClientParts = {
   readonly requests: RequestPort;
   readonly watches: WatchHub;
   readonly clock: Clock;
+  readonly work: StartedWork;
+  readonly sleeps: Sleeps;
   readonly mutexes: LocalMutexes;
   readonly instance: InstanceInfo | null;
   readonly sessionTtlMs: number;
@@ -49,15 +53,19 @@ type Deadlines = { readonly waitUntilMs: number; readonly deadlineMs: number };
 export class QueueClient {
   readonly evictions: EvictionWatch;
   readonly diagnostics: LockDiagnostics;
+  readonly work: StartedWork;
+  readonly waits: LockWaits;
   /** Calls of `acquire` that have not settled. */
   waitingCount = 0;
   #callerCount = 0;
-  readonly #held = new HeldEntries();
+  readonly #held = new DenseSet<HeldEntry>();
   /** The lease under which the last entry was granted. */
   #lease: KeptLease | null = null;
   readonly #entryWatches: EntryWatches;
 
   constructor(private readonly parts: QueueClientParts) {
+    this.work = parts.work;
+    this.waits = new LockWaits(parts.work, parts.sleeps);
     this.diagnostics = new LockDiagnostics(parts);
     this.#entryWatches = new EntryWatches({ ...parts, held: () => (this.evictions.isRefused ? this.#held : []) });
     this.evictions = new EvictionWatch({
@@ -65,6 +73,10 @@ export class QueueClient {
       held: this.#held,
       refused: () => this.#entryWatches.start(),
     });
+  }
+
+  get held(): Omit<DenseSet<HeldEntry>, 'add' | 'delete'> {
+    return this.#held;
   }
 
   get heldCount(): number {
@@ -101,24 +113,7 @@ export class QueueClient {
    *   signal's reason
    */
   acquire(request: EntryRequest): Promise<HeldEntry> {
-    const { signal } = request;
-    if (signal === undefined) return this.#acquire(request);
-    if (signal.aborted) return Promise.reject(signal.reason);
-    return new Promise((resolve, reject) => {
-      let aborted = false;
-      const onAbort = (): void => {
-        aborted = true;
-        reject(signal.reason);
-      };
-      listenForAbort(signal, onAbort);
-      this.#acquire(request)
-        .finally(() => stopListening(signal, onAbort))
-        .then((entry) => {
-          // The abort came after the grant, so the caller will never release this entry.
-          if (aborted) entry.release().catch(() => undefined);
-          else resolve(entry);
-        }, reject);
-    });
+    return this.waits.begin(request, (wait) => this.#acquire(wait));
   }
 
   /** Ends every held entry locally. Revoking the session removes them on the cluster. */
@@ -129,7 +124,8 @@ export class QueueClient {
     for (const entry of this.#held) entry.lose(new ClientClosedError());
   }
 
-  async #acquire(request: EntryRequest): Promise<HeldEntry> {
+  async #acquire(wait: Wait): Promise<HeldEntry> {
+    const { request } = wait;
     this.parts.sessionNeeded();
     const { waitMs } = request;
     const waitUntilMs = waitMs === undefined ? Number.POSITIVE_INFINITY : this.parts.clock.nowMs() + waitMs;
@@ -147,7 +143,7 @@ export class QueueClient {
           (await this.#takeMutex(request, { waitUntilMs, deadlineMs }));
       for (;;) {
         const lease = this.parts.sessions.live ?? (await nextSession(this.parts, request, deadlineMs));
-        const outcome = await this.#askOnce({ request, lease, waitUntilMs, deadlineMs, guard });
+        const outcome = await this.#askOnce({ wait, lease, waitUntilMs, deadlineMs, guard });
         // A waiter whose session ended, or whose entry was removed, has lost only its position. It queues again.
         if (typeof outcome === 'string') {
           if (outcome === 'startHold') grantedUnder = lease;
@@ -209,13 +205,14 @@ export class QueueClient {
   }
 
   async #askOnce(
-    attempt: Deadlines & { readonly request: EntryRequest; readonly lease: KeptLease; readonly guard: MutexGuard },
+    attempt: Deadlines & { readonly wait: Wait; readonly lease: KeptLease; readonly guard: MutexGuard },
   ): Promise<HeldEntry | 'askAgain' | 'startHold'> {
-    const { request, lease, waitUntilMs, deadlineMs, guard } = attempt;
-    const { signal, attempts } = request;
+    const { wait, lease, waitUntilMs, deadlineMs, guard } = attempt;
+    const { request } = wait;
+    const { attempts } = request;
     const wire = (nowMs: number): ClientRequest & { op: 'acquire' } =>
       acquireRequest(request, lease, waitUntilMs - nowMs);
-    signal?.throwIfAborted();
+    wait.throwIfGivenUp();
     attempts?.begin();
     const call = this.parts.requests.submit(wire(this.parts.clock.nowMs()), {
       session: lease.id,
@@ -223,9 +220,9 @@ export class QueueClient {
       refresh: wire,
     });
     request.trace?.asked();
-    listenForAbort(signal, call.cancel);
+    wait.cancel = call.cancel;
     try {
-      if (signal?.aborted === true) call.cancel();
+      if (wait.givenUp !== null) call.cancel();
       const grant = await call.result;
       const { fencingToken, waitedFor } = grant;
       request.trace?.granted(waitedFor);
@@ -238,13 +235,13 @@ export class QueueClient {
       if (attempts?.failed(error) === 'retry') return 'startHold';
       if (request.trace?.failed(error) === true) {
         // An earlier attempt may have reached a newer node.
-        if (signal?.aborted === true) throw new UnsettledEntry(lease, signal.reason);
+        if (wait.givenUp !== null) throw new UnsettledEntry(lease, wait.givenUp.reason);
         return 'askAgain';
       }
       if (hasCode(error, 'SESSION_LOST', 'LEASE_NOT_FOUND')) {
         // The renewals may not have noticed yet. Without this, the next attempt would use the same lease.
         lease.lose('lease not found or expired');
-        signal?.throwIfAborted();
+        wait.throwIfGivenUp();
         return 'askAgain';
       }
       // The caller may want to wait for longer than a node accepts.
@@ -260,7 +257,7 @@ export class QueueClient {
       if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT'))
         throw lockHeldError(request, error, { ...this.parts, ownLease: lease.id });
       if (hasCode(error, ...CLEAN_REFUSALS)) throw error;
-      if (signal?.aborted === true) throw new UnsettledEntry(lease, signal.reason);
+      if (wait.givenUp !== null) throw new UnsettledEntry(lease, wait.givenUp.reason);
       // The entry was removed while it waited, or an earlier attempt timed out and its response was lost.
       if (hasCode(error, 'LOCK_NOT_HELD') && error.retry === 'safe') return 'askAgain';
       // A grant that the client has not heard of is released, so that the call has no effect for the caller.
@@ -274,7 +271,7 @@ export class QueueClient {
         : error;
       throw new UnsettledEntry(lease, reason);
     } finally {
-      stopListening(signal, call.cancel);
+      wait.cancel = null;
     }
   }
 

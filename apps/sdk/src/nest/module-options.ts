@@ -24,6 +24,11 @@ export type LatchkeyModuleOptions = ConnectOptions & {
    * before the first hook, with a wait of up to half of `shutdownTimeoutMs`.
    */
   readonly clientJobsAtShutdown?: 'keep' | 'stop' | 'wait';
+  /**
+   * Treats all work of the injected client like decorated methods: shutdown waits for its `run` calls, jobs and partitions.
+   * It takes the place of `clientJobsAtShutdown`. Default false.
+   */
+  readonly waitForClientWork?: boolean;
 };
 
 export interface LatchkeyOptionsFactory {
@@ -50,12 +55,21 @@ export const uniqueModuleProvider = (): Provider => ({ provide: 'LATCHKEY_MODULE
 export function connectOptionsOf({
   shutdownTimeoutMs = 0,
   runJobs = true,
-  clientJobsAtShutdown = 'keep',
+  waitForClientWork = false,
+  clientJobsAtShutdown = waitForClientWork ? 'wait' : 'keep',
   ...options
 }: LatchkeyModuleOptions): ConnectOptions {
   // The text of an environment variable would count as true.
-  if (typeof runJobs !== 'boolean')
-    throw new InvalidArgumentError('runJobs must be true or false', { details: { field: 'runJobs' } });
+  for (const [field, value] of Object.entries({ runJobs, waitForClientWork }))
+    if (typeof value !== 'boolean')
+      throw new InvalidArgumentError(`${field} must be true or false`, { details: { field } });
+  if (waitForClientWork && clientJobsAtShutdown === 'keep')
+    throw new InvalidArgumentError(
+      "waitForClientWork stops the jobs that clientJobsAtShutdown: 'keep' would keep; remove one",
+      {
+        details: { field: 'clientJobsAtShutdown' },
+      },
+    );
   if (!['keep', 'stop', 'wait'].includes(clientJobsAtShutdown))
     throw new InvalidArgumentError("clientJobsAtShutdown must be 'keep', 'stop' or 'wait'", {
       details: { field: 'clientJobsAtShutdown' },

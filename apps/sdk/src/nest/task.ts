@@ -1,4 +1,5 @@
 import type { Latchkey } from '../latchkey.js';
+import type { ApplicationWork } from './application/application-work.js';
 import type { OpenLiveConfig } from './config/config-source.js';
 import type { Problems } from '../jobs/problems.js';
 
@@ -14,6 +15,7 @@ export interface Task {
 /** What a task needs from its application. */
 export interface TaskHost {
   readonly client: Latchkey;
+  readonly work: ApplicationWork;
   readonly stopping: AbortSignal;
   readonly hasStarted: boolean;
   readonly areProvidersUp: boolean;

@@ -97,7 +97,7 @@ export class OnceRunner {
       const arrivedAtMs = queued.updatedAt.getTime();
       if (latest !== null && (latest.modRevision !== stored?.modRevision || arrivedAtMs < expiryMs(latest, forMs)))
         return skip(latest, options);
-      const result = await callJob(work, held);
+      const result = await core.work.call(key, entry, () => callJob(work, held));
       const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...storableResult(result) };
       await this.#store(entry, record, signal);
       if (forMs !== null) await this.#expired.sweepBeside(key, { atMs: arrivedAtMs, revision: queued.modRevision });

@@ -8,7 +8,7 @@ import { logTo } from '../jobs/job-logger.js';
 import { Problems } from '../jobs/problems.js';
 import { jsonOf } from '../jobs/records.js';
 import { withControlStore } from '../jobs/sdk-control-store.js';
-import { StartedWork } from '../jobs/started-work.js';
+import { untilAborted } from '../jobs/waiting.js';
 import { CHECKED_LATER, optionCheck } from '../option-checks.js';
 import { countMismatch } from './count-guard.js';
 import { Member, memberOf } from './member.js';
@@ -63,16 +63,20 @@ export class PartitionGroup implements AsyncDisposable {
     // Only the caller knows what its handlers save.
     const call: PartitionHandler = (partition) => callJob(handler as PartitionHandler, partition);
     const member = new Member({ core, group, settings, log, handler: call, problems: new Problems(core.closing, log) });
-    await member.prepare();
-    await member.start().catch(async (error: unknown) => {
+    const { signal: ending } = core.work.ending;
+    core.closing.throwIfAborted();
+    await untilAborted(member.prepare(), ending);
+    if (ending.aborted) return this;
+    await untilAborted(member.start(), ending).catch(async (error: unknown) => {
       await member.leave();
       throw error;
     });
-    member.onLeft = StartedWork.of(core).add({ label: member.label, stop: () => member.leave() });
+    const service = core.work.add({ kind: 'service', name: member.label, stop: () => member.leave() });
+    member.onLeft = () => service.end();
     return this;
   }
 
-  /** Hands this client's partitions over, and resolves when every handler has ended. Call it before `close()`. */
+  /** Hands this client's partitions over, and resolves when every handler has ended. `shutdown()` does this too. */
   async leave(): Promise<void> {
     await memberOf(this.core, this.name)?.leave();
   }

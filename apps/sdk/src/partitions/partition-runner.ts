@@ -269,7 +269,7 @@ export class PartitionRunner {
     const handling = Promise.resolve().then(() => {
       signal.throwIfAborted();
       const context = (this.context = this.#contextOf({ ...hold, signal }, checkpoint, { assertHeld, onSaved }));
-      return inBackground(() => handler(context));
+      return inBackground(() => core.work.call(hold.entry.parts.name, hold.entry, () => handler(context)));
     });
     try {
       await handling;

@@ -179,6 +179,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
   ElectionHandle: subject(
     (client) => client.election(unique()),
     {
+      run: { args: [ANY_JSON, () => undefined, {}], options: { waitMs: 1, signal } },
       campaign: { args: [ANY_JSON, {}], options: { waitMs: 1, signal } },
       observe: { args: [{}], options: { signal } },
     },

@@ -171,6 +171,7 @@ export class Hooks<Value extends object> {
 
   async #call<Result>(name: string, hook: (limitMs: number) => Promise<Result>): Promise<Result> {
     const { hookTimeoutMs = DEFAULT_HOOK_TIMEOUT_MS } = this.parts.options;
+    const work = this.parts.work.add({ kind: 'function', name: `${name} hook of ${this.parts.namespaces.join(', ')}` });
     try {
       return await this.#enter(() => hook(hookTimeoutMs));
     } catch (cause) {
@@ -179,6 +180,8 @@ export class Hooks<Value extends object> {
         .find((each) => typeof each === 'string' && SYSTEM_CODE.test(each));
       const shared = `${name} failed${code === undefined ? '' : ` with ${code}`}`;
       throw this.#failure({ start: `${name} failed: `, text: messageOf(cause), shared }, { cause });
+    } finally {
+      work.end();
     }
   }
 

@@ -77,11 +77,14 @@ export class TimedLockHandle {
     const state = await this.#obtain(options);
     const lock = new TimedHold(this.name, state);
     const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
-    try {
-      return await (state.around === undefined ? call() : state.around(call));
-    } finally {
-      await lock[Symbol.asyncDispose]();
-    }
+    // The release is part of the work, because the end of the session would not free the hold.
+    return this.#client.queues.work.call(this.name, undefined, async () => {
+      try {
+        return await (state.around === undefined ? call() : state.around(call));
+      } finally {
+        await lock[Symbol.asyncDispose]();
+      }
+    });
   }
 
   /**

@@ -2,7 +2,6 @@ import { setMaxListeners } from 'node:events';
 import { Inject, Injectable } from '@nestjs/common';
 import { CORES } from '../../client-internals.js';
 import type { ReaderRegistry } from '../../config/readers/reader-registry.js';
-import { UnavailableError } from '../../errors/latchkey-error.js';
 import { Latchkey } from '../../latchkey.js';
 import type { OpenLiveConfig } from '../config/config-source.js';
 import { GLOBAL_CLOCK, type JobClock } from '../../jobs/job-clock.js';
@@ -12,19 +11,15 @@ import { Campaign } from '../leader/campaign.js';
 import type { TransactionSource } from '../locks/transactions.js';
 import { logger } from '../logging.js';
 import { LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
-import { RunningWork } from '../../jobs/waiting.js';
+import { SHUTDOWN_WAIT_MS, shuttingDown } from '../../work/lock-waits.js';
+import { StartedWork } from '../../work/started-work.js';
+import { ApplicationWork } from './application-work.js';
 import { ClientFactory } from './client-factory.js';
-
-/**
- * How long a call may wait for a lock during shutdown: long enough for an accepted request to get a free lock, and
- * short enough that a busy lock does not hold up shutdown.
- */
-const SHUTDOWN_WAIT_MS = 2_000;
 
 /** The state that the decorated methods of one application share. */
 @Injectable()
 export class LatchkeyRuntime {
-  readonly work: RunningWork = new RunningWork();
+  readonly work: ApplicationWork;
   readonly problems: Problems;
   readonly log: JobLog = logger;
   readonly clock: JobClock = GLOBAL_CLOCK;
@@ -45,6 +40,9 @@ export class LatchkeyRuntime {
     @Inject(LATCHKEY_OPTIONS) readonly options: LatchkeyModuleOptions,
     @Inject(ClientFactory) private readonly factory: ClientFactory,
   ) {
+    const register = CORES.get(client)?.work ?? new StartedWork();
+    this.work = new ApplicationWork(register, options.waitForClientWork === true);
+    register.ending.signal.addEventListener('abort', () => this.stop());
     if (!this.runsJobs) this.readers?.withdraw();
     this.isUnitTest = factory.hasTestBackend;
     setMaxListeners(0, this.#stop.signal, this.#stopWaiting.signal);
@@ -102,7 +100,7 @@ export class LatchkeyRuntime {
   }
 
   stop(): void {
-    const reason = new UnavailableError('the application is shutting down');
+    const reason = shuttingDown();
     this.#stop.abort(reason);
     setTimeout(() => this.#stopWaiting.abort(reason), SHUTDOWN_WAIT_MS).unref();
   }

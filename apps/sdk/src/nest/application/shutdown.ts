@@ -1,12 +1,12 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { CORES } from '../../client-internals.js';
-import { StartedWork } from '../../jobs/started-work.js';
+import { SHUTDOWN_WAIT_MS, shuttingDown } from '../../work/lock-waits.js';
+import { DEFAULT_SHUTDOWN_TIMEOUT_MS } from '../../work/shutdown.js';
 import { logFailure, logger } from '../logging.js';
 import { RunningWork, TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
 
-export const DEFAULT_SHUTDOWN_TIMEOUT_MS = 20_000;
 /** Enough for a hand-over. It is short, because such work may end only when its provider's `onModuleDestroy` tells it to. */
 const CLIENT_JOBS_WAIT_MS = 2_000;
 
@@ -24,6 +24,7 @@ export class Shutdown {
   private readonly stepsByHook = new Map<string, Promise<void> | undefined>();
   private deadline: Promise<void> = Promise.resolve();
   private deadlineTimer: NodeJS.Timeout | undefined;
+  private deadlineMs = 0;
   private isOverdue = false;
   /** The labels of the client's jobs and groups that go on during the hooks. */
   private readonly kept: string[] = [];
@@ -46,6 +47,7 @@ export class Shutdown {
   private async beforeProvidersAreDestroyed(): Promise<void> {
     const { runtime } = this;
     const timeoutMs = runtime.options.shutdownTimeoutMs ?? DEFAULT_SHUTDOWN_TIMEOUT_MS;
+    this.deadlineMs = performance.now() + timeoutMs;
     // On a timer of its own, because a provider's hook may be waiting for a method that ends only when its lock is lost.
     this.deadline = new Promise<void>((resolve) => (this.deadlineTimer = setTimeout(resolve, timeoutMs))).then(() => {
       this.isOverdue = true;
@@ -71,16 +73,24 @@ export class Shutdown {
   private async stopClientJobs(stopping: RunningWork): Promise<void> {
     const core = CORES.get(this.runtime.client);
     if (core === undefined) return;
-    const { shutdown, all } = StartedWork.of(core);
-    const mode = this.runtime.options.clientJobsAtShutdown ?? 'keep';
-    shutdown.abort();
-    for (const work of all)
+    const { waitForClientWork, clientJobsAtShutdown } = this.runtime.options;
+    const mode = waitForClientWork === true ? 'wait' : (clientJobsAtShutdown ?? 'keep');
+    core.work.shutdown.abort(shuttingDown());
+    for (const { facts } of core.work.all) {
+      if (facts.kind !== 'service') continue;
       // Any hook may wait for a provider's run or use its partitions, so stopping them now takes the option.
-      if (mode === 'keep' && !work.stopsEarly) this.kept.push(work.label);
+      if (mode === 'keep' && !facts.stopsEarly) this.kept.push(facts.name);
       else
         stopping
-          .track(work.label, work.stop(mode))
-          .catch((error: unknown) => logFailure(`${work.label} did not stop`, error));
+          .track(facts.name, facts.stop(mode))
+          .catch((error: unknown) => logFailure(`${facts.name} did not stop`, error));
+    }
+    if (waitForClientWork === true) {
+      core.queues.waits.limit(() => SHUTDOWN_WAIT_MS);
+      // A caller that waits now may still get its lock, and then needs the providers too.
+      await core.queues.waits.settled();
+      await this.runtime.work.settled();
+    }
     await (mode === 'wait' ? stopping.settled() : core.config.sleeps.outlasts(stopping.settled(), CLIENT_JOBS_WAIT_MS));
   }
 
@@ -98,7 +108,10 @@ export class Shutdown {
   }
 
   private async close(): Promise<void> {
-    while (this.runtime.work.labels.length > 0) await this.drain();
+    if (this.runtime.options.waitForClientWork === true) {
+      clearTimeout(this.deadlineTimer);
+      await this.runtime.client.shutdown({ timeoutMs: Math.max(0, Math.round(this.deadlineMs - performance.now())) });
+    } else while (this.runtime.work.labels.length > 0) await this.drain();
     clearTimeout(this.deadlineTimer);
     await this.runtime.client.close();
     await this.factory.close();

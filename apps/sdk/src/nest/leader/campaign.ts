@@ -59,7 +59,10 @@ export class Campaign implements Task {
     const context = this.#context ?? (await this.#contextBeforeFirstTerm(label));
     // After a pause of the process, the deadline passes before the signal's timer fires.
     if (context === null || context.signal.aborted || context.leadership.remainingMs <= 0) return undefined;
-    return this.#work.track(label, work(context));
+    return this.#work.track(
+      label,
+      this.host.work.register.call(this.name, undefined, () => work(context)),
+    );
   }
 
   async #contextBeforeFirstTerm(label: string): Promise<LeaderContext | null> {

@@ -116,7 +116,10 @@ export const NEST_SUBJECTS: Readonly<Record<string, Subject>> = {
         ),
     }),
     {
-      forRoot: { args: [{}], options: { runJobs: false, clientJobsAtShutdown: 'wait', shutdownTimeoutMs: 1 } },
+      forRoot: {
+        args: [{}],
+        options: { runJobs: false, clientJobsAtShutdown: 'wait', waitForClientWork: true, shutdownTimeoutMs: 1 },
+      },
       forFeature: { args: [{ namespace: 'a' }], options: SETTINGS, alsoTakes: layers },
       loader: {
         args: [{ namespace: 'a' }],

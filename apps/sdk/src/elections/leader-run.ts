@@ -1,0 +1,80 @@
+import type { ClientCore } from '../client-core.js';
+import { callJob } from '../jobs/call-job.js';
+import { isCausedBy, logError, maskOf } from '../jobs/failures.js';
+import { logTo } from '../jobs/job-logger.js';
+import { isOutage } from '../jobs/problems.js';
+import type { EntryRequest } from '../locks/entry-request.js';
+import type { HeldEntry } from '../locks/held-entry.js';
+import { listenForAbort, stopListening } from '../shared-signal.js';
+import { Leadership } from './leadership.js';
+
+const RETRY_DELAY_MS = 1_000;
+
+/** One call of `election.run()`: it campaigns and leads in turn. */
+export class LeaderRun {
+  readonly #stop = new AbortController();
+  #entry: HeldEntry | null = null;
+
+  constructor(
+    private readonly core: ClientCore,
+    private readonly request: EntryRequest,
+    private readonly work: (leadership: Leadership) => unknown,
+  ) {}
+
+  async run(): Promise<unknown> {
+    const { core, request } = this;
+    core.closing.throwIfAborted();
+    const causes = [core.work.shutdown.signal, core.closing, request.signal];
+    // It waits a moment, so that a caller's loop cannot starve the work that still runs.
+    if (causes.some((cause) => cause?.aborted)) return void (await core.config.sleeps.sleep(1));
+    const stop = (): void => {
+      this.#stop.abort(causes.find((cause) => cause?.aborted)?.reason);
+      this.#entry?.askToStop(this.#stop.signal.reason);
+    };
+    for (const cause of causes) listenForAbort(cause, stop);
+    const campaign = core.work.add({ kind: 'campaign', name: `election ${request.name}` });
+    try {
+      while (!this.#stop.signal.aborted) {
+        const entry = (this.#entry = await this.#campaign());
+        const ended = entry && (await this.#lead(entry).finally(() => entry.release().catch(() => undefined)));
+        if (ended !== null) return ended.result;
+      }
+      return undefined;
+    } finally {
+      campaign.end();
+      for (const cause of causes) stopListening(cause, stop);
+    }
+  }
+
+  async #campaign(): Promise<HeldEntry | null> {
+    const { core, request } = this;
+    const { signal } = this.#stop;
+    try {
+      return await core.queues.acquire({ ...request, signal });
+    } catch (error) {
+      const isRetried = isOutage(error) && (request.waitMs ?? Infinity) === Infinity;
+      if (!signal.aborted && !isRetried) throw error;
+      await core.config.sleeps.sleep(RETRY_DELAY_MS, signal);
+      return null;
+    }
+  }
+
+  /** Null if the term ended without a result. */
+  async #lead(entry: HeldEntry): Promise<{ readonly result: unknown } | null> {
+    const { core } = this;
+    const { name } = this.request;
+    // After a pause of the process, the deadline passes before the signal's timer fires.
+    const isLost = (): boolean => entry.remainingMs === 0 && !entry.isReleased;
+    if (this.#stop.signal.aborted || isLost()) return null;
+    try {
+      const leadership = new Leadership(name, entry, core.requests);
+      const result = await core.work.call(name, entry, () => callJob(this.work, leadership));
+      return isLost() ? null : { result };
+    } catch (error) {
+      if (isCausedBy(entry.signal, error)) return entry.isReleased ? { result: undefined } : null;
+      if (!isLost()) throw error;
+      logError(logTo(undefined), `the leader of ${name} failed after it had lost the leadership`, error, maskOf(core));
+      return null;
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import { expect, it } from 'vitest';
+import { Latchkey } from '../../index.js';
+import { whenAborted } from '../../jobs/waiting.js';
+import { LeaderOnly, type LeaderContext } from '../index.js';
+import { cluster, startReplica, useReplicas } from '../test-support/replicas.js';
+
+useReplicas();
+
+type Step = () => Promise<void>;
+const CALLS = {
+  lock: (client: Latchkey, step: Step) => client.lock('a').run(step),
+  timedLock: (client: Latchkey, step: Step) => client.timedLock('a', { ttlMs: 60_000 }).run(step),
+  runOnce: (client: Latchkey, step: Step) => client.runOnce('a', step),
+  join: (client: Latchkey, step: Step) => client.partitions('a', { count: 1, settleMs: 0 }).join(step),
+  election: (client: Latchkey, step: Step) =>
+    client.election('a').run(null, ({ signal }) => whenAborted(signal).then(step)),
+};
+
+it.each([
+  ['lock', true, 'returned'],
+  ['timedLock', true, 'returned'],
+  ['runOnce', true, 'returned'],
+  ['join', true, 'returned'],
+  ['election', false, 'returned'],
+  ['timedLock', false, 'destroyed'],
+] as const)(
+  'a shutdown during %s with waitForClientWork %s begins with: %s',
+  async (call, waitForClientWork, first) => {
+    const events: string[] = [];
+    class Pool {
+      onModuleDestroy = () => events.push('destroyed');
+    }
+    const app = await startReplica({ providers: [Pool] }, { waitForClientWork });
+    const finish = new AbortController();
+    const running = CALLS[call](app.get(Latchkey), () =>
+      whenAborted(finish.signal).then(() => void events.push('returned')),
+    );
+    await cluster.advanceTime(5_000);
+    const closed = app.close();
+    await cluster.advanceTime(5_000);
+    finish.abort();
+    await Promise.all([running, closed, cluster.advanceTime(1_000)]);
+    expect(events[0]).toBe(first);
+  },
+);
+
+it('with waitForClientWork, rejects a caller that waits for a busy lock', async () => {
+  const app = await startReplica({}, { waitForClientWork: true });
+  await (await cluster.connect()).lock('busy').acquire();
+  const waiting = app.get(Latchkey).lock('busy').acquire().catch(String);
+  await Promise.all([app.close(), cluster.advanceTime(3_000)]);
+  expect(await waiting).toBe('UnavailableError: the application is shutting down');
+});
+
+it('stops the decorated methods at shutdown() of the injected client', async () => {
+  class Prices {
+    @LeaderOnly('prices')
+    follow({ signal }: LeaderContext) {
+      return whenAborted(signal);
+    }
+  }
+  const app = await startReplica({ providers: [Prices] });
+  await cluster.advanceTime(1_000);
+  expect(await Promise.race([app.get(Latchkey).shutdown(), cluster.advanceTime(1_000)])).toEqual({ unfinished: [] });
+});

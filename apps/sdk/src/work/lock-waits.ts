@@ -1,0 +1,109 @@
+import type { Sleeps } from '../config/sleeps.js';
+import { DenseSet } from '../dense-set.js';
+import { UnavailableError } from '../errors/latchkey-error.js';
+import { enclosingFrames, type Frame } from '../locks/call-chain.js';
+import type { EntryRequest } from '../locks/entry-request.js';
+import type { HeldEntry } from '../locks/held-entry.js';
+import { listenForAbort, stopListening, unlessAborted } from '../shared-signal.js';
+import type { StartedWork } from './started-work.js';
+
+/**
+ * How long a call may wait for a lock during a shutdown: long enough for an accepted request to get a free lock, and
+ * short enough that a busy lock does not hold up the shutdown.
+ */
+export const SHUTDOWN_WAIT_MS = 2_000;
+/** A shutdown polls, so that locks and requests need not report their ends to it. */
+export const POLL_MS = 10;
+
+export const shuttingDown = (): UnavailableError => new UnavailableError('the application is shutting down');
+
+/** One caller's wait for a lock or a leadership. It has no signal of its own, which would slow down every acquire. */
+export class Wait {
+  index = -1;
+  readonly frames: readonly Readonly<Frame>[] = enclosingFrames();
+  /** Set once the caller has given up. */
+  givenUp: { readonly reason: unknown } | null = null;
+  /** Cancels the request in flight. */
+  cancel: (() => void) | null = null;
+
+  constructor(
+    readonly request: EntryRequest,
+    private readonly reject: (reason: unknown) => void,
+  ) {}
+
+  giveUp(reason: unknown): void {
+    this.givenUp ??= { reason };
+    this.reject(reason);
+    this.cancel?.();
+  }
+
+  throwIfGivenUp(): void {
+    if (this.givenUp !== null) throw this.givenUp.reason;
+  }
+}
+
+/** The callers that wait for a lock. Their signal or a shutdown makes them give up, and a late grant is then released. */
+export class LockWaits {
+  readonly all: DenseSet<Wait> = new DenseSet();
+  #allowedMs: (() => number) | null = null;
+
+  constructor(
+    private readonly work: StartedWork,
+    private readonly sleeps: Sleeps,
+  ) {}
+
+  begin(request: EntryRequest, acquire: (wait: Wait) => Promise<HeldEntry>): Promise<HeldEntry> {
+    const { signal } = request;
+    if (signal?.aborted === true) return Promise.reject(signal.reason);
+    return new Promise((resolve, reject) => {
+      const onAbort = (): void => wait.giveUp(signal?.reason);
+      const end = (): void => {
+        this.all.delete(wait);
+        stopListening(signal, onAbort);
+      };
+      const fail = (reason: unknown): void => {
+        end();
+        reject(reason);
+      };
+      const wait = new Wait(request, fail);
+      const allowedMs = this.#allowedMs?.() ?? Infinity;
+      if (allowedMs <= 0 && !wait.frames.some(({ work }) => this.work.has(work))) return resolve(this.#refuse(request));
+      this.all.add(wait);
+      listenForAbort(signal, onAbort);
+      if (allowedMs !== Infinity) void this.#cutShort(wait, allowedMs);
+      acquire(wait).then((entry) => {
+        end();
+        if (wait.givenUp === null) resolve(entry);
+        else entry.release().catch(() => undefined);
+      }, fail);
+    });
+  }
+
+  /**
+   * Limits present and future waits, except those inside running work. Null lifts the limit.
+   * @param allowedMs how long a call that begins now may wait; at 0, it is refused
+   */
+  limit(allowedMs: (() => number) | null): void {
+    this.#allowedMs = allowedMs;
+    if (allowedMs !== null) for (const wait of this.all) void this.#cutShort(wait, allowedMs());
+  }
+
+  /** Waits for the callers that wait for a lock now. */
+  async settled(): Promise<void> {
+    for (const wait of this.all)
+      while (wait.request.space === 'locks' && this.all.has(wait)) if (!(await this.sleeps.sleep(POLL_MS))) return;
+  }
+
+  async #cutShort(wait: Wait, allowedMs: number): Promise<void> {
+    if (wait.request.space === 'elections') return;
+    if (allowedMs > 0) await this.sleeps.sleep(allowedMs);
+    for (const { work } of wait.frames) if (this.work.has(work)) await work.ended();
+    if (this.all.has(wait)) wait.giveUp(shuttingDown());
+  }
+
+  /** As late as for a busy lock, so that a caller that retries at once cannot starve the work that still runs. */
+  async #refuse({ waitMs = Infinity, signal }: EntryRequest): Promise<never> {
+    await unlessAborted(this.sleeps.sleep(Math.min(waitMs, SHUTDOWN_WAIT_MS)), signal);
+    throw shuttingDown();
+  }
+}
