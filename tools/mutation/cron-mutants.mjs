@@ -265,8 +265,8 @@ export const CRON_MUTANTS = [
     id: 'once-runs-without-the-lock',
     breaks: 'two callers run the function together',
     file: 'apps/sdk/src/once/run-once.ts',
-    find: 'const result = await callJob(work, held);',
-    replace: 'const result = await entry.release().then(() => callJob(work, held));',
+    find: '() => callJob(work, held)',
+    replace: '() => entry.release().then(() => callJob(work, held))',
     tests: ['apps/sdk/src/once/run-once.test.ts'],
   },
 ];

@@ -4,6 +4,7 @@ import { CRON_MUTANTS } from './cron-mutants.mjs';
 import { EMBEDDED_STORE_MUTANTS } from './embedded-store-mutants.mjs';
 import { FENCING_MUTANTS } from './fencing-mutants.mjs';
 import { SDK_MUTANTS } from './sdk-mutants.mjs';
+import { SHUTDOWN_MUTANTS } from './shutdown-mutants.mjs';
 import { TIMED_MUTANTS } from './timed-mutants.mjs';
 import { JOB_MUTANTS } from './job-mutants.mjs';
 import { SERVER_MUTANTS } from './server-mutants.mjs';
@@ -25,6 +26,7 @@ export const MUTANTS = [
   ...EMBEDDED_STORE_MUTANTS,
   ...SDK_MUTANTS,
   ...TIMED_MUTANTS,
+  ...SHUTDOWN_MUTANTS,
   ...JOB_MUTANTS,
   ...CRON_MUTANTS,
   ...SERVER_MUTANTS,

@@ -36,7 +36,7 @@ export class LeaderRun {
     try {
       while (!this.#stop.signal.aborted) {
         const entry = (this.#entry = await this.#campaign());
-        const ended = entry && (await this.#lead(entry).finally(() => entry.release().catch(() => undefined)));
+        const ended = entry && (await this.#lead(entry));
         if (ended !== null) return ended.result;
       }
       return undefined;
@@ -65,9 +65,9 @@ export class LeaderRun {
     const { name } = this.request;
     // After a pause of the process, the deadline passes before the signal's timer fires.
     const isLost = (): boolean => entry.remainingMs === 0 && !entry.isReleased;
-    if (this.#stop.signal.aborted || isLost()) return null;
+    const leadership = new Leadership(name, entry, core.requests);
     try {
-      const leadership = new Leadership(name, entry, core.requests);
+      if (this.#stop.signal.aborted || isLost()) return null;
       const result = await core.work.call(name, entry, () => callJob(this.work, leadership));
       return isLost() ? null : { result };
     } catch (error) {
@@ -75,6 +75,8 @@ export class LeaderRun {
       if (!isLost()) throw error;
       logError(logTo(undefined), `the leader of ${name} failed after it had lost the leadership`, error, maskOf(core));
       return null;
+    } finally {
+      await leadership[Symbol.asyncDispose]();
     }
   }
 }

@@ -143,6 +143,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
       config: { args: ['a'] },
       layers: { args: [['a']] },
       lease: { args: [{ ttlMs: 5_000 }], options: { ttlMs: 5_000 }, needs: ['ttlMs'] },
+      shutdown: { args: [{}], options: { timeoutMs: 1_000 } },
       setToken: { args: ['a'] },
       setTls: { args: [{}], options: { ca: 'a', cert: 'a', key: 'a' } },
       on: { args: ['connected', work], enums: [0] },
@@ -179,7 +180,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
   ElectionHandle: subject(
     (client) => client.election(unique()),
     {
-      run: { args: [ANY_JSON, () => undefined, {}], options: { waitMs: 1, signal } },
+      run: { args: [ANY_JSON, work, {}], options: { waitMs: 1, signal } },
       campaign: { args: [ANY_JSON, {}], options: { waitMs: 1, signal } },
       observe: { args: [{}], options: { signal } },
     },

@@ -76,8 +76,12 @@ describe('shutdown()', () => {
   });
 
   it('ends although each function starts the next', async () => {
-    const next = (): unknown => client.lock('chain').run(() => step.then(() => void Object(next()).catch(String)));
-    next();
+    const start = (): void =>
+      void client
+        .lock('chain')
+        .run(() => step.then(start))
+        .catch(String);
+    start();
     const stopped = client.shutdown();
     await pass(2_100);
     finish();
