@@ -18,7 +18,7 @@ const endpoints = (process.env.LATCHKEY_ENDPOINTS ?? 'http://127.0.0.1:7301').sp
 export class AppModule implements OnApplicationShutdown {
   constructor(private readonly latchkey: Latchkey) {}
 
-  onApplicationShutdown(): Promise<void> {
-    return this.latchkey.close();
+  async onApplicationShutdown(): Promise<void> {
+    await this.latchkey.shutdown();
   }
 }

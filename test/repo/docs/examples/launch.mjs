@@ -15,7 +15,8 @@ globalThis.doWork = globalThis.chargeCustomer = () => sleep(20);
 if (borrows('latchkey')) {
   const { connect } = await import('@latchkey/sdk');
   globalThis.latchkey = await connect({ endpoints, token });
-  closers.push(() => globalThis.latchkey.close());
+  // A shutdown would wait for a hold that the block does not release.
+  closers.push(() => (source.includes('.acquire(') ? globalThis.latchkey.close() : globalThis.latchkey.shutdown()));
 }
 if (borrows('pool')) {
   const { Pool } = await import('pg');
@@ -33,7 +34,7 @@ const end = async () => {
 };
 console.log('[example started]');
 if (stay === undefined) await end();
-else if (closers.length > 0) process.once('SIGINT', () => void end());
+else if (closers.length > 0) for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => void end());
 
 /** Starts the classes that a block exports as the modules, controllers and providers of an application. */
 async function startInNest(types) {

@@ -113,7 +113,7 @@ export class PageRun {
     return read(withPorts(withFlags));
   }
 
-  private async step(block: Block): Promise<void> {
+  async step(block: Block): Promise<void> {
     const { language, place, text, file, terminal, tested, needs } = block;
     if (needs !== undefined) return;
     if (tested !== undefined)

@@ -30,6 +30,8 @@ export const BRIEF: Readonly<Record<string, string>> = {
 export const IDLE: readonly string[] = [
   // Takes a lock only for `latchkey locks` to list after a failover, and needs its page's pair of processes.
   'docs/operate/one-postgres.md service',
+  // Holds its lock for one call.
+  'docs/guide/shutdown.md service',
   // An adapter without state: each call succeeds or throws.
   'examples/verrou',
 ];
@@ -108,6 +110,7 @@ export const EXPECTED: Readonly<Record<string, Effect>> = {
     shown: (burst) => `limits/burst is now ${burst}`,
   }),
   'docs/guide/nest/setup.md app': responds('curl -s -X POST http://127.0.0.1:$PORT/reports', /rebuilt with token/),
+  'docs/guide/shutdown.md server': responds(`curl -sw '%{http_code}' http://127.0.0.1:$PORT`, /200/),
   'docs/guide/other-languages.md watch': follows(MAX, { shown: (max) => `"value":${max}` }),
   'docs/guide/python.md service': follows('payments/limit', { shown: (limit) => ` ${limit}\n` }),
   'docs/reference/socket-io.md watch': {
@@ -172,7 +175,6 @@ export const EXPECTED: Readonly<Record<string, Effect>> = {
   },
 
   // Work under a lock cannot go on once another process may have had it. These must stop, and say so.
-  'docs/guide/connect.md service': stops(holdsLock('orders/42'), /all locks are lost/),
   'docs/guide/locks.md import': stops(holdsLock('import'), /stopped: SessionLostError/),
   'docs/guide/locks/holders.md worker': stops(holdsLock('orders/42'), /lost the lock: SessionLostError/),
   'docs/guide/locks/shell.md backup': stops(holdsLock('backup'), /lost the lock backup, stopped the command/),

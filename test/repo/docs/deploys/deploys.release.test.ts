@@ -1,0 +1,134 @@
+// Sends SIGTERM to each service of the manual, beside a second replica.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { buildSdkPackage } from '../../../support/package-install.js';
+import { EXPECTED } from '../outages/expected.js';
+import { outputOf, Replicas, type Replica } from './replicas.js';
+import { findServices, SERVICES, WITHOUT_STEP, type Service } from './services.js';
+
+/** The time that a successor gets to begin too early. */
+const WINDOW_MS = 1_000;
+const UNTIL_LISTENING = 'until (: > /dev/tcp/127.0.0.1/$PORT) 2> /dev/null; do sleep 0.1; done';
+
+beforeAll(buildSdkPackage, 300_000);
+
+function withStep({ before, resource = '' }: Service) {
+  const step = `step(${resource})`;
+  if (!before.startsWith('=>')) return (source: string) => source.replace(before, `await ${step};\n$&`);
+  // The body of an arrow function, which ends with its line.
+  return (source: string) =>
+    source.replace(/^.*$/gm, (line) =>
+      line.includes(before) ? line.replace(before, `=> ${step}.then(() $&`).replace(/;$/, ');') : line,
+    );
+}
+
+async function stop(replica: Replica): Promise<void> {
+  await replica.signal('SIGTERM');
+  // Nest ends by raising the signal again.
+  expect([0, 143], replica.output()).toContain(await replica.exitCode);
+  expect(replica.output()).not.toMatch(/Warning|WARN|ERROR|Unhandled|ClientClosed|Traceback/);
+}
+
+async function stopDuringStep(replica: Replica, finish: () => void): Promise<void> {
+  await Promise.all([stop(replica), sleep(WINDOW_MS).then(finish)]);
+}
+
+async function begins(replicas: Replicas, name: string, replica: Replica): Promise<void> {
+  await expect.poll(() => replicas.read('steps').includes(` ${name} begins`) || !replica.isOpen()).toBe(true);
+  expect(replicas.read('steps'), replica.output()).toContain(` ${name} begins`);
+}
+
+/** One more is the test's own. */
+const connected = ({ admin }: Replicas, count: number) =>
+  expect.poll(async () => (await admin.instances()).length).toBeGreaterThan(count);
+
+describe('a deploy', { tags: ['linux', 'postgres', 'bash', 'curl', 'psql', 'python3'] }, () => {
+  it.each(Object.entries(SERVICES))('of %s overlaps and loses no step', async (name, service) => {
+    const { trigger = ':', setup = ':' } = service;
+    const replicas = await Replicas.of(name, withStep(service));
+    await replicas.run.step({ path: name, place: name, line: 0, language: 'sh', text: setup });
+    const start = async (replicaName: string) => {
+      const replica = await replicas.start(replicaName);
+      if (trigger.includes('$PORT')) await outputOf(replica.shell(UNTIL_LISTENING));
+      return { ...replica, caller: replica.shell(trigger) };
+    };
+    const finish = replicas.hold('old');
+    const old = await start('old');
+    await begins(replicas, 'old', old);
+    const next = await start('new');
+    await connected(replicas, 2);
+    await stopDuringStep(old, finish);
+    await begins(replicas, 'new', next);
+    await Promise.all([outputOf(old.caller), outputOf(next.caller)]);
+    await stop(next);
+    replicas.expectExactCounts();
+  });
+
+  it("of the README's program keeps exact counts through three replicas", async () => {
+    const replicas = await Replicas.of('README.md service', (source) =>
+      source.replace(/chargeCustomer\(.*\)/, 'step()').replace('doWork(', 'step('),
+    );
+    const names = ['a', 'b', 'c'];
+    const running = await Promise.all(names.map((name) => replicas.start(name)));
+    await expect.poll(() => replicas.read('count-acme')).not.toBe('');
+    for (const name of names) {
+      const [finish, next] = [replicas.hold(name), await replicas.start(`new-${name}`)];
+      await begins(replicas, `new-${name}`, next);
+      await stopDuringStep(running.shift() ?? expect.fail(), finish);
+      running.push(next);
+    }
+    for (const feed of ['acme', 'globex']) await expect.poll(() => replicas.read('steps')).toContain(`${feed} new-`);
+    await Promise.all(running.map(stop));
+    replicas.expectExactCounts();
+    expect(replicas.read('count-work')).toBe('6');
+  });
+
+  it('with close() in place of shutdown() loses an update, and warns', async () => {
+    const edit = withStep({ before: 'await sleep(100)' });
+    const replicas = await Replicas.of('docs/guide/elections.md a', (text) => edit(text).replace('shutdown', 'close'));
+    const finish = replicas.hold('old');
+    const old = await replicas.start('old');
+    await begins(replicas, 'old', old);
+    const next = await replicas.start('new');
+    await Promise.all([old.signal('SIGTERM'), begins(replicas, 'new', next).then(finish)]);
+    await next.signal('SIGTERM');
+    expect(old.output()).toContain('LATCHKEY_CLOSED_DURING_WORK');
+    expect(() => replicas.expectExactCounts()).toThrow('work in');
+  });
+
+  it('of examples/python overlaps and loses no step', async () => {
+    const step = `__import__("subprocess").run(["node", "-e", "step()"], start_new_session=True); print("stepped")`;
+    const replicas = await Replicas.of('examples/python', (source) => source.replace('lock.lost.wait(1)', step));
+    const finish = replicas.hold('old');
+    const old = await replicas.start('old');
+    await begins(replicas, 'old', old);
+    const next = await replicas.start('new');
+    await expect.poll(async () => (await replicas.admin.lock('nightly-report').inspect()).queue).toHaveLength(1);
+    await stopDuringStep(old, finish);
+    expect(old.output()).toMatch(/^step 1 .*\nstepped\n$/);
+    await outputOf(next);
+    replicas.expectExactCounts();
+  });
+
+  const others = findServices().flatMap(({ name }) => (WITHOUT_STEP.test(name) ? name : []));
+  it.each(others)('of %s ends the old replica, and the new one goes on', async (name) => {
+    const replicas = await Replicas.of(name);
+    const { admin } = replicas;
+    const works = async ({ output, shell }: Replica): Promise<void> => {
+      const run = async (script: string): Promise<string> => outputOf(shell(`${script} || true`));
+      await (EXPECTED[name] ?? expect.fail()).works({ admin, since: 0, output, shell: run });
+    };
+    const isSilent = /worker$|cli$|shared-rate/.test(name);
+    const ready = (replica: Replica, count: number) =>
+      isSilent ? connected(replicas, count) : expect.poll(replica.output).not.toBe('');
+    const old = await replicas.start('old');
+    await ready(old, 1);
+    await works(old);
+    const next = await replicas.start('new');
+    await ready(next, 2);
+    await stop(old);
+    await works(next);
+    await stop(next);
+    expect(await admin.instances()).toHaveLength(1);
+  });
+});
