@@ -50,6 +50,13 @@ export async function checkRequirements(): Promise<Requirement[]> {
       spawnSync('unshare', ['--pid', '--fork', 'true']).status === 0,
     ),
     requirement(
+      'hosts',
+      'needs root, network namespaces, /dev/net/tun, iproute2, nft, dnsmasq, python3, curl and psql',
+      ['ip', 'tc', 'nft', 'dnsmasq', 'python3', 'curl', 'psql'].every(isOnPath) &&
+        existsSync('/dev/net/tun') &&
+        spawnSync('unshare', ['--net', 'true']).status === 0,
+    ),
+    requirement(
       'jemalloc',
       'needs libjemalloc.so.2',
       spawnSync('true', { env: { ...process.env, LD_PRELOAD: 'libjemalloc.so.2' } }).stderr?.length === 0,

@@ -13,7 +13,7 @@ const SIGNS = [
 ];
 const POSIX = new RegExp(SIGNS.map(({ source }) => source).join('|'));
 /** These tags imply `posix`. */
-const TAG = '(?:posix|linux|root|unshare|pgrep|prlimit|script|jemalloc)\\b';
+const TAG = '(?:posix|linux|root|unshare|hosts|pgrep|prlimit|script|jemalloc)\\b';
 
 function untaggedLines(text: string): number[] {
   if (!POSIX.test(text) || new RegExp(`module-tag ${TAG}`).test(text)) return [];

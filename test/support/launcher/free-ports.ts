@@ -10,6 +10,8 @@ const BLOCK_SIZE = 5_000;
 const BLOCK_START = 12_000 + (Number(process.env['VITEST_POOL_ID'] ?? 0) % BLOCKS) * BLOCK_SIZE;
 const MAX_ATTEMPTS = 200;
 
+export const PORT_RANGE = { first: BLOCK_START, last: BLOCK_START + BLOCK_SIZE - 1 };
+
 let share = { start: BLOCK_START, size: BLOCK_SIZE };
 let offset = randomInt(share.size);
 

@@ -1,10 +1,11 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listOf, positiveInteger, positiveNumber } from '../option-parsers.js';
 import { ALL_SYSTEMS } from '../peers/all-systems.js';
 import { SYSTEM_NAMES, type System, type SystemName } from '../peers/system.js';
 import { FULL_SETTINGS, QUICK_SETTINGS, type ComparisonSettings } from './comparison-settings.js';
+import { runDelayed } from './delayed-run.js';
 import { describeMachine, isMemoryFolder } from './machine.js';
 import { Reporter } from './report/reporter.js';
 import { runComparison } from './run-comparison.js';
@@ -36,6 +37,12 @@ export function compareCommand(): Command {
     .option('--time-scale <factor>', 'multiplies the length of turns and warm-up windows', positiveNumber)
     .option('--sessions <count>', `idle sessions; default ${FULL_SETTINGS.sessions}`, positiveInteger)
     .option('--large-keys <count>', `keys at the restart; default ${FULL_SETTINGS.largeKeys}`, positiveInteger)
+    .option(
+      '--round-trip-ms <count>',
+      'between members, and to their clients; needs root, iproute2 and python3',
+      positiveNumber,
+    )
+    .addOption(new Option('--echo-ms <count>').argParser(positiveNumber).hideHelp())
     .option('--minutes <count>', 'stop after this time, and report what is missing', positiveNumber)
     .option('--out <folder>', 'for results.md and results.json', join('dist', 'benchmarks'))
     .option('--data-folder <folder>', 'where the members keep their data while they run', tmpdir())
@@ -47,6 +54,10 @@ async function compare(flags: CompareFlags, command: Command): Promise<void> {
   const settings = { ...(quick ? QUICK_SETTINGS : FULL_SETTINGS), ...sizes };
   if (await isMemoryFolder(dataFolder))
     command.error(`${dataFolder} is in memory, where fsync costs nothing: choose another --data-folder`);
+  if (flags.roundTripMs !== undefined && flags.echoMs === undefined) {
+    process.exitCode = await runDelayed(flags.roundTripMs).catch((error: Error) => command.error(error.message));
+    return;
+  }
   const { systems, skipped } = installed(peers);
   for (const { name, missing } of skipped) console.log(`${name} is skipped: ${missing} is not installed`);
   const reporter = new Reporter(out, {

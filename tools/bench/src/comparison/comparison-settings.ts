@@ -8,6 +8,9 @@ export type ComparisonSettings = {
   /** Keys in the stage that measures the restart. */
   readonly largeKeys: number;
   readonly sessions: number;
+  /** The delay that was asked for between hosts, and the round trip that was then measured. */
+  readonly roundTripMs?: number;
+  readonly echoMs?: number;
 };
 
 export const FULL_SETTINGS: ComparisonSettings = {

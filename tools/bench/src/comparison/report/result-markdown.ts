@@ -27,6 +27,7 @@ export function resultMarkdown(report: ComparisonReport): string {
   const parts = [
     ...(report.mode === 'quick' ? ['**A smoke test, too short to quote.**'] : []),
     `Medians of ${settings.rounds} rounds on ${report.startedAt.slice(0, 10)}, with Node ${machine.node} on ${machine.cores} × ${machine.cpu} and ${machine.memoryGiB} GiB.\nVersions: ${versions}.`,
+    ...(settings.echoMs === undefined ? [] : [`A round trip between hosts took ${settings.echoMs} ms.`]),
     table(
       [
         'Workload',
