@@ -19,10 +19,12 @@ export function withOneCluster<Options extends HttpOptions>(options: Options, ou
 
   const historyAt = async (endpoint: string): Promise<string | null> => {
     try {
-      const { historyId } = await requestJson(
+      const { historyId, phase } = await requestJson(
         { ...options, endpoints: [endpoint] },
         { method: 'GET', path: '/v1/status' },
       );
+      // Such a process has not read its store, so it could belong to any cluster.
+      if (phase === 'starting' && historyId === null) throw skip(endpoint, 'it does not serve yet');
       return typeof historyId === 'string' ? historyId : null;
     } catch (error) {
       // Another cluster does not know the token, which is no reason to give up on one's own.

@@ -21,6 +21,7 @@ import { WaitingClients } from './waiting-clients.js';
 
 /** What an operator needs of a process that is cut off from its database. */
 const DIAGNOSTIC_PATH = /^\/(?:(?:v1\/(?:status|cluster|auth)|metrics|ui)\/?(?:\?|$)|ui\/)/i;
+const STATUS_PATH = /^\/v1\/status\/?(?:\?|$)/i;
 /** What can carry a renewal: its routes, and the connections of the SDK and of Socket.IO. */
 const RENEWAL_PATH = /^\/(?:v1\/leases\/[^/?]+\/(?:keepalive|ttl)\/?(?:\?|$)|latchkey\/|socket\.io\/)/i;
 const DRAIN_STEP_MS = 10;
@@ -47,6 +48,8 @@ type Mode =
 
 const isRenewing = ({ kind, server }: Mode): boolean => kind === 'hold' && server !== undefined;
 
+const isOffered = (mode: Mode): boolean => mode.kind === 'forward' && mode.readiness === 'offered';
+
 /** Owns the client port for the life of a process, and takes each client to whichever process is active. Every call is idempotent. */
 export class Front {
   readonly url: string;
@@ -62,6 +65,8 @@ export class Front {
   private target: Target | null = null;
   private readyUntilMs = 0;
   private hasBeenReady = false;
+  /** It has neither served nor had a link. Any other process lacks one only during a takeover or a fault. */
+  private isNew = true;
   private isStopping = false;
   private closing: Promise<void> | null = null;
 
@@ -171,6 +176,7 @@ export class Front {
     this.mode = mode;
     this.target = target;
     this.noteReadiness();
+    if (this.isNew && isOffered(mode) && !isOffered(before)) this.lobby.reconsider();
     if (mode.kind === before.kind && mode.server === before.server && target === targetBefore) return;
     if (target !== targetBefore) targetBefore?.close();
     const hasLoadFailed = isRenewing(before) && mode.server !== before.server;
@@ -229,6 +235,8 @@ export class Front {
       (takes === 'all' || (takes === 'renewals' && isRenewal) || (takes === 'diagnostics' && isDiagnostic))
     )
       return { kind: 'target', target };
+    const asksForStatus = isDiagnostic && STATUS_PATH.test(request.url ?? '');
+    if (asksForStatus && this.isNew && isOffered(mode) && !this.isStopping) return { kind: 'ownStatus' };
     return {
       kind: 'wait',
       reason: this.problem() ?? (mode.kind === 'forward' && !this.reachesTarget ? UNREACHABLE : TAKEOVER),
@@ -266,6 +274,7 @@ export class Front {
       this.readyUntilMs = 0;
     else if (this.problem() === null) this.readyUntilMs = Infinity;
     else this.readyUntilMs = Math.min(this.readyUntilMs, performance.now() + READY_GRACE_MS);
+    if (mode.kind === 'serve' || this.reachesTarget) this.isNew = false;
     this.hasBeenReady ||= this.readyUntilMs === Infinity;
   }
 

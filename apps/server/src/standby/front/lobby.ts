@@ -124,6 +124,7 @@ export class Lobby {
     const destination = await visitor.destination(() => this.host.routeOf(request));
     if (destination.kind === 'refuse')
       return this.respond.notExecuted(response.setHeader('connection', 'close'), destination.reason);
+    if (destination.kind === 'ownStatus') return this.respond.nodeStatus(response.setHeader('connection', 'close'));
     closeIfServedByOther(visitor, destination.kind === 'local' ? destination.server : null, response);
     if (destination.kind === 'local') {
       this.host.lend(destination.server, request.socket, response);
@@ -178,6 +179,7 @@ export class Lobby {
     const destination = await visitor.destination(() => this.host.routeOf(request));
     socket.off('end', leave);
     if (destination.kind === 'refuse') return this.respond.notUpgraded(request, destination.reason);
+    if (destination.kind === 'ownStatus') return this.respond.notUpgraded(request, 'the status is no WebSocket');
     if (destination.kind === 'tunnel') return splice(request, head, destination.tunnel);
     this.host.lend(destination.server, socket, socket);
     destination.server.emit('upgrade', request, socket, head);

@@ -4,6 +4,7 @@ import { errorBody, type ErrorBody } from '@latchkey/contracts';
 import { corsOptionsOf } from '../../origins/origin-policy.js';
 import type { NodeSettings } from '../../settings/settings.js';
 import { sendError } from '../../transport/http/error.filter.js';
+import { unlinkedStatus } from './unlinked-status.js';
 
 const LOST = 'the connection to the active process ended before it responded';
 
@@ -13,12 +14,16 @@ export const isRead = ({ method }: IncomingMessage): boolean => method === 'GET'
 export class OwnResponses {
   private readonly allowOrigins: ReturnType<typeof cors>;
 
-  constructor(settings: NodeSettings) {
+  constructor(private readonly settings: NodeSettings) {
     this.allowOrigins = cors(corsOptionsOf(settings) ?? { origin: false });
   }
 
   status(response: ServerResponse, status: 'ok' | 'ready'): void {
     this.text(response, 'application/json', JSON.stringify({ status }));
+  }
+
+  nodeStatus(response: ServerResponse): void {
+    this.text(response, 'application/json', JSON.stringify(unlinkedStatus(this.settings)));
   }
 
   metrics(response: ServerResponse, text: string): void {

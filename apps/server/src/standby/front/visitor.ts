@@ -14,11 +14,12 @@ const REDIAL_MS = 100;
 export type Route =
   | { readonly kind: 'local'; readonly server: Server }
   | { readonly kind: 'target'; readonly target: Target }
+  | { readonly kind: 'ownStatus' }
   | { readonly kind: 'wait'; readonly reason: string }
   | { readonly kind: 'refuse'; readonly reason: string };
 
 export type Destination =
-  Extract<Route, { kind: 'local' | 'refuse' }> | { readonly kind: 'tunnel'; readonly tunnel: Socket };
+  Extract<Route, { kind: 'local' | 'ownStatus' | 'refuse' }> | { readonly kind: 'tunnel'; readonly tunnel: Socket };
 
 /**
  * A connection that this process accepted while it did not serve. It has a tunnel of its own, so the active process counts and limits
@@ -55,7 +56,7 @@ export class Visitor {
       this.isForwarding = route.kind === 'target';
       // The client may have given up and sent the request elsewhere, so it must not be executed after a wait.
       if (this.socket.readableEnded && !this.isForwarding) break;
-      if (route.kind === 'local' || route.kind === 'refuse') return route;
+      if (route.kind === 'local' || route.kind === 'ownStatus' || route.kind === 'refuse') return route;
       if (route.kind === 'target' && this.tunnel?.writable === true && !this.tunnel.readableEnded) {
         this.idleSinceMs = null;
         return { kind: 'tunnel', tunnel: this.tunnel };
