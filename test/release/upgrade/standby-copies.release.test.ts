@@ -55,6 +55,20 @@ describe('a store of Latchkey 0.6 with standbys', { tags: ['postgres'] }, () => 
     expect([past.status, await past.text()]).toEqual([200, expect.stringContaining('locks/job/')]);
   });
 
+  it('keeps its history if both processes are killed, and Postgres restarts before the upgrade', async () => {
+    await using server = await PostgresServer.start();
+    const url = new URL((await createManagedDatabase(server.url)).url);
+    const [active, standby] = [await PairProcess.start(url.href, {}, OLD), await PairProcess.start(url.href, {}, OLD)];
+    const first = await tokenAt(active);
+    for (const { program } of [standby, active]) await program.stop('SIGKILL');
+    await server.restart();
+    url.port = String(server.port);
+    const upgraded = await PairProcess.start(url.href);
+    expect(await tokenAt(upgraded)).toBeGreaterThan(10 ** 13);
+    const past = await fetch(`${upgraded.url}/v1/kv?prefix=locks/&revision=${first}`);
+    expect([past.status, await past.text()]).toEqual([200, expect.stringContaining('locks/job/')]);
+  });
+
   it('leads a released client to a new standby that outlives an old active process and the primary', async () => {
     await using primary = await PostgresServer.start();
     await using replica = await primary.replica();

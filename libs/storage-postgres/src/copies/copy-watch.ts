@@ -55,7 +55,7 @@ export type FoundCopy = {
   readonly verdict: Verdict;
   /** Nothing tells the store from the original after a restart of its server. */
   readonly mayBeRestart: boolean;
-  /** The highest cluster version that all listed processes can follow. */
+  /** The highest cluster version that all running processes can follow. */
   readonly reachableVersion: number;
   readonly databaseNowMs: number;
   readonly declaredRevision: number | null;
@@ -147,7 +147,8 @@ export class CopyWatch implements CopyChecks {
   saw(sighting: Sighting, view: RosterView): void {
     const { place, tables, origin } = sighting;
     if (place !== this.compared.place) throw hasChanged();
-    const followers = view.processes.filter(({ state }) => state !== 'stopping');
+    // A killed process stays listed, and must not cost the history. One that does return finds the store too new, and exits.
+    const followers = view.processes.filter(({ state, heartbeat }) => state !== 'stopping' && heartbeat !== null);
     this.reachableVersion = Math.min(...followers.map(({ build }) => build.maxClusterVersion));
     if (origin === null) return this.rollCall.take(view, null, performance.now());
     this.seen = { ...sighting, end: sighting.end ?? this.seen?.end ?? null };
