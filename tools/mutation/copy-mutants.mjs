@@ -2,6 +2,9 @@ const tests = ['test/simulator/copies/copies.test.ts'];
 const VERDICT = { file: 'libs/replica/src/copies/verdict.ts', tests };
 const ROLL_CALL = { file: 'libs/replica/src/copies/roll-call.ts', tests };
 const IDENTITY = { file: 'apps/sdk/src/connection/cluster-identity.ts', tests };
+const RISING = { tests: ['test/e2e/backup/rising-tokens.test.ts'] };
+const RESTORE_JUMP = { file: 'libs/node-service/src/upgrade/restore-jump.ts', ...RISING };
+const RENEW_STORE = 'apps/server/src/standby/copies/renew-store.ts';
 
 /** Mistakes about a database that has been restarted, replaced or copied. */
 export const COPY_MUTANTS = [
@@ -83,5 +86,66 @@ export const COPY_MUTANTS = [
     ...IDENTITY,
     find: ' && lineage === this.#lineage',
     replace: '',
+  },
+  {
+    id: 'restore-ignores-clock',
+    breaks: 'a restore issues tokens below those of a jump since its backup',
+    ...RESTORE_JUMP,
+    find: 'return revision(byClock);',
+    replace: 'return reader.revision;',
+  },
+  {
+    id: 'restore-passes-clock',
+    breaks: 'a restored cluster has larger tokens than the next one',
+    file: 'libs/state-machine/src/checkpoint/raise-revisions.ts',
+    ...RISING,
+    find: '? byClock : Infinity',
+    replace: '? Infinity : Infinity',
+  },
+  {
+    id: 'restored-node-serves-early',
+    breaks: 'a write that waits for the first leader precedes the jump',
+    ...RESTORE_JUMP,
+    find: 'return this.waiting;',
+    replace: 'return null;',
+  },
+  {
+    id: 'absent-member-prevents-jump',
+    breaks: 'a restored majority issues old tokens',
+    ...RESTORE_JUMP,
+    find: 'replica.status().connectedPeers.map',
+    replace: 'replica.status().membership.voters.map',
+  },
+  {
+    id: 'restored-writes-count-as-unissued',
+    breaks: 'standbys with a slow clock lower the revision of a restored backup',
+    file: RENEW_STORE,
+    ...RISING,
+    find: 'Math.max(lastWritten, highestIssued(meta, durable))',
+    replace: 'highestIssued(meta, durable)',
+  },
+  {
+    id: 'copy-ends-timed-holds',
+    breaks: 'a rival gets a timed lock after a failover that has lost nothing',
+    file: RENEW_STORE,
+    tests: ['test/e2e/backup/copied-holds.test.ts'],
+    find: 'keepsTimedHolds: true',
+    replace: 'keepsTimedHolds: false',
+  },
+  {
+    id: 'copy-keeps-sessions',
+    breaks: 'a client renews its session on a copy that lacks its locks',
+    file: 'libs/state-machine/src/checkpoint/new-cluster-rows.ts',
+    tests: ['libs/state-machine/src/locks/timed-holds.test.ts'],
+    find: ' && decodeLeaseValue(row.value).isHold === true',
+    replace: '',
+  },
+  {
+    id: 'dead-process-holds-version',
+    breaks: 'an upgrade after a crash compacts the history of all keys',
+    file: 'libs/storage-postgres/src/copies/copy-watch.ts',
+    tests: ['test/e2e/standby/copies/held-version.release.test.ts'],
+    find: "'stopping' && heartbeat !== null",
+    replace: "'stopping'",
   },
 ];

@@ -58,6 +58,8 @@ export type {
   RefusalCode,
   TransactionOutcome,
 } from './outcomes.js';
+export { clockRevision, MAX_CLOCK_REVISION } from './mvcc/clock-revision.js';
+export { revisionOfRow } from './rows/version-rows.js';
 export { raiseRevisions, RESTORE_REVISION_STEP } from './checkpoint/raise-revisions.js';
 export { decodeMeta, metaRow, type StateMeta } from './rows/section-rows.js';
 export type {

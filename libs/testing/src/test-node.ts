@@ -41,12 +41,12 @@ export class TestNode {
   /** Null while the node is down. */
   service: NodeService | null = null;
   readonly connections = new Set<{ announce(): void; sever(reason: string): void }>();
-  private readonly disk = new MemoryDisk(randomUUID());
   private crashCount = 0;
 
   constructor(
     readonly id: NodeId,
     private readonly cluster: Cluster,
+    private readonly disk: MemoryDisk = new MemoryDisk(randomUUID()),
   ) {}
 
   async start(overrides: Partial<NodeOptions> = {}): Promise<void> {

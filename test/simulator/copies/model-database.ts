@@ -86,7 +86,7 @@ export class ModelDatabase {
     attached.note(present);
     for (const meta of present.slice(0, 1).map(decodeMeta)) {
       const raised = { ...meta, revision: revision(to), compactRevision: revision(to), readableFrom: revision(to) };
-      const newRows = new NewClusterRows(raised, attached, keepsHistoryId);
+      const newRows = new NewClusterRows(raised, attached, { keepsHistoryId, keepsTimedHolds: true });
       this.baseRows = [...newRows.take(present), ...newRows.finish()];
       const restore = this.machine.beginRestore();
       restore.add(this.baseRows);

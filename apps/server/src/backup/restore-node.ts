@@ -29,7 +29,7 @@ type Examined = {
 export type RestoredNode = {
   readonly clusterId: string;
   readonly nodeId: string;
-  /** The first revision of the new cluster will be one above this. */
+  /** All revisions of the new cluster will be above this. */
   readonly revision: number;
   readonly rowCount: number;
   /** The file's digest. It is the same on all nodes, unless they were restored from different backups. */
@@ -65,7 +65,7 @@ export async function restoreNode(
     throw new RestoreRefused(
       `the backup is of a cluster with the same id, ${clusterId}: choose a new cluster id so that old nodes cannot join the restored cluster`,
     );
-  const raised = raiseRevisions(examined.meta);
+  const raised = raiseRevisions(examined.meta, Date.parse(examined.header.createdAt));
   if (raised === null) throw new RestoreRefused('its revisions leave no room for another restore below 2^53');
   const snapshot: SnapshotMeta = {
     index: logIndex(raised.position.index),

@@ -43,6 +43,7 @@ import { ClusterUpdater } from '../upgrade/cluster-updater.js';
 import { ClusterVersion } from '../upgrade/cluster-version.js';
 import { fenceStores } from '../upgrade/fence-stores.js';
 import { PeerVersions } from '../upgrade/peer-versions.js';
+import { RestoreJump } from '../upgrade/restore-jump.js';
 import { HistoryReclaimer } from '../history/history-reclaimer.js';
 import { StoreFailures } from '../health/store-failures.js';
 import { StateMismatches } from '../health/state-mismatches.js';
@@ -82,8 +83,8 @@ export class ClusterNode {
   /** The replica for clients' requests, which are refused at once while this node is behind, so that they go elsewhere. */
   readonly serving: Pick<Replica<ApplyResult>, 'propose' | 'atNextTurn' | 'readBarrier'> = {
     atNextTurn: (action) => this.replica.atNextTurn(action),
-    propose: (command, options) => this.refused() ?? this.explained(this.replica.propose(command, options)),
-    readBarrier: () => this.rescuedRead() ?? this.refused() ?? this.explained(this.replica.readBarrier()),
+    propose: (command, options) => this.refused() ?? this.explained(this.restoreJump.propose(command, options)),
+    readBarrier: () => this.rescuedRead() ?? this.refused() ?? this.explained(this.restoreJump.readBarrier()),
   };
   readonly clusterVersion: ClusterVersion;
   readonly peers: PeerVersions;
@@ -94,6 +95,7 @@ export class ClusterNode {
   readonly rest: Rest;
   private readonly followerCheck: FollowerCheck;
   private readonly reclaimer: HistoryReclaimer;
+  private readonly restoreJump: RestoreJump;
   private readonly updater: ClusterUpdater;
   private readonly router = new LeaderRequestRouter();
   private readonly commitAwaiters: (() => boolean)[] = [];
@@ -142,14 +144,9 @@ export class ClusterNode {
       incarnation: randomIncarnation(random),
     });
     const shared = { replica: this.replica, reader: machine, clock, standbys: settings.standbys };
-    this.clusterVersion = new ClusterVersion({ ...shared, peers: transport });
-    this.updater = new ClusterUpdater({
-      ...shared,
-      clusterVersion: this.clusterVersion,
-      quotaBytes,
-      fencePeers,
-      logger,
-    });
+    const clusterVersion = (this.clusterVersion = new ClusterVersion({ ...shared, peers: transport }));
+    const restoreJump = (this.restoreJump = new RestoreJump({ ...shared, peers: transport, logger }));
+    this.updater = new ClusterUpdater({ ...shared, clusterVersion, restoreJump, quotaBytes, fencePeers, logger });
     this.state.onReplaced(() => fencePeers(machine.clusterVersion));
     transport.onAnnounced(() => this.updater.check());
     events.onLeadershipReady(() => this.updater.start());
@@ -376,7 +373,7 @@ export class ClusterNode {
     while (!this.stopping && !this.caughtUp) {
       try {
         const { leaderLosses } = this;
-        await this.replica.readBarrier();
+        await this.restoreJump.readBarrier();
         this.caughtUpOnce = true;
         this.caughtUp = leaderLosses === this.leaderLosses;
       } catch {

@@ -4,11 +4,13 @@ import {
   CURRENT_BEHAVIOUR,
   encodeCommandBatch,
   type Command,
+  type Revision,
   type StateReader,
 } from '@latchkey/state-machine';
 import type { PartLogger } from '../ports/loggers.js';
 import type { Standbys } from '../standby/standbys.js';
 import type { ClusterVersion } from './cluster-version.js';
+import type { RestoreJump } from './restore-jump.js';
 
 /**
  * How often the leader checks again. It covers what no announcement signals: a failed proposal, or the removal of a
@@ -21,6 +23,7 @@ export type ClusterUpdaterParts = {
   readonly reader: Pick<StateReader, 'clusterVersion' | 'quotaBytes' | 'historyId'>;
   readonly clusterVersion: Pick<ClusterVersion, 'reachable'>;
   readonly standbys?: Pick<Standbys, 'refresh'> | undefined;
+  readonly restoreJump: RestoreJump;
   readonly quotaBytes: number;
   /** Disconnects builds that do not support the version. */
   readonly fencePeers: (version: number) => void;
@@ -47,13 +50,16 @@ export class ClusterUpdater {
   }
 
   check(): void {
-    const { reader, quotaBytes, clock, clusterVersion, standbys } = this.parts;
+    const { reader, quotaBytes, clock, clusterVersion, standbys, restoreJump } = this.parts;
     this.timer?.cancel();
     const isSet = reader.quotaBytes === quotaBytes && reader.historyId !== null;
     if (!this.leads || (isSet && reader.clusterVersion === CURRENT_BEHAVIOUR)) return;
     this.timer = clock.setTimer(RETRY_MS, () => this.check());
+    if (this.isProposing) return;
+    if (restoreJump.isDue && restoreJump.isPossible) return void this.propose(BEHAVIOURS.jumps, restoreJump.target());
     const version = clusterVersion.reachable();
-    if (this.isProposing || version < BEHAVIOURS.clusterVersion) return;
+    if (version < BEHAVIOURS.clusterVersion) return;
+    if (restoreJump.isDue) restoreJump.warnOfVersion();
     const isRaise = version > reader.clusterVersion;
     if (isRaise && standbys !== undefined) void this.proposeIfAllFollow(version, standbys);
     else if (isRaise || !isSet) void this.propose(version);
@@ -67,16 +73,19 @@ export class ClusterUpdater {
     if (isCurrent && this.leads && this.parts.clusterVersion.reachable() >= version) await this.propose(version);
   }
 
-  private async propose(version: number): Promise<void> {
+  private async propose(version: number, jumpTo?: Revision): Promise<void> {
     const { replica, quotaBytes, fencePeers, logger } = this.parts;
     const commands: Command[] = [{ type: 'clusterUpdate', version, quotaBytes }];
+    if (jumpTo !== undefined) commands.push({ type: 'revisionJump', to: jumpTo });
+    // An update alone has the behaviour that introduced it: a build that is too old must read it, in order to stop.
+    const behaviour = jumpTo === undefined ? BEHAVIOURS.clusterVersion : BEHAVIOURS.jumps;
     // A leader sends an entry before it stores it, and a member may be rolled back at this very moment.
     fencePeers(version);
     this.isProposing = true;
     try {
-      // Always under the behaviour that introduced the command: a build that is too old must read it, in order to stop.
-      await replica.propose(encodeCommandBatch({ origin: { type: 'none' }, commands }, BEHAVIOURS.clusterVersion));
+      await replica.propose(encodeCommandBatch({ origin: { type: 'none' }, commands }, behaviour));
       logger.info('cluster version and quota set', { clusterVersion: version, quotaBytes });
+      if (jumpTo !== undefined) logger.info('raised the revision of the restored cluster', { revision: jumpTo });
     } catch (error) {
       if (!(error instanceof ReplicaError)) throw error;
     } finally {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AttachedKeys, NewClusterRows } from '../checkpoint/new-cluster-rows.js';
+import { raiseRevisions } from '../checkpoint/raise-revisions.js';
 import type { Command, CommandOrigin } from '../commands.js';
 import { key } from '../ids.js';
 import { PLAIN_TERMS } from '../locks/command-types.js';
@@ -19,6 +20,7 @@ import {
   revoke,
   txn,
 } from '../test-support/commands.js';
+import { timedEnter } from '../test-support/lock-commands.js';
 import { restored, RowStore, rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 import { MAX_AUDIT_ENTRIES } from './audit-log.js';
@@ -273,6 +275,16 @@ describe('rows', () => {
     }
     expect(contents(copy.state)).toEqual(contents(cluster.state));
     expect(copy.state.stateHash).toBe(cluster.state.stateHash);
+  });
+
+  it('keep the owner of a timed hold that a copy keeps', () => {
+    const [cluster, attached] = [new Cluster().enable(), new AttachedKeys()];
+    for (const command of [grant(1), timedEnter('a', 1, 11)]) cluster.as('a', command);
+    const rows = rowsOf(cluster.state);
+    attached.note(rows);
+    const meta = raiseRevisions(decodeMeta(rows[0] ?? expect.fail('no rows'))) ?? expect.fail('no room');
+    const { auth } = restored(new NewClusterRows(meta, attached, { keepsTimedHolds: true }).take(rows), meta.position);
+    expect([auth.leaseOwner(lease(11)), auth.leaseCountOf('a')]).toEqual(['a', 1]);
   });
 
   it('restore a backup with everything but the leases', () => {

@@ -1,4 +1,5 @@
 import { withoutHistoryId } from '../cluster/cluster-settings.js';
+import { nameOfKey } from '../config/config-rows.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import type { LeaseId } from '../ids.js';
 import { endedInstanceRow } from '../instances/instances.js';
@@ -6,6 +7,7 @@ import { MAX_ENDED_LEASES } from '../limits.js';
 import {
   decodeLeaseIdValue,
   decodeLeaseKey,
+  decodeLeaseValue,
   decodeNumberedKey,
   leaseIdValue,
   metaRow,
@@ -17,22 +19,30 @@ import { attachmentOf } from '../rows/version-rows.js';
 
 /** Finds, in all rows of a state, the keys that are attached to a lease. */
 export class AttachedKeys {
-  /** For each key that has any version attached to a lease: whether its newest version is attached. */
-  readonly #keys = new Map<string, boolean>();
+  /** For each key that has any version attached to a lease: the lease of its newest version. */
+  readonly #keys = new Map<string, LeaseId | null>();
 
   /** Scans the next rows. They must be in key order, so that each key's newest version comes last. */
   note(rows: readonly StateRow[]): void {
     for (const row of rows) {
       if (row.key[0] !== SECTIONS.versions) continue;
-      const { key, isAttached } = attachmentOf(row);
-      if (isAttached || this.#keys.has(key)) this.#keys.set(key, isAttached);
+      const { key, leaseId } = attachmentOf(row);
+      if (leaseId !== null || this.#keys.has(key)) this.#keys.set(key, leaseId);
     }
   }
 
-  has(key: string): boolean {
-    return this.#keys.get(key) === true;
+  leaseOf(key: string): LeaseId | null {
+    return this.#keys.get(key) ?? null;
   }
 }
+
+/** What a copy of a database can keep beyond what a restored backup does. */
+type Kept = {
+  /** For a state that continues its cluster. */
+  readonly keepsHistoryId?: boolean;
+  /** A timed hold's lease stands for one grant, which the rows have. Its holder may never ask again before its time is up. */
+  readonly keepsTimedHolds?: boolean;
+};
 
 /**
  * Converts the rows of a backup into the initial state of a new cluster. Every lease is ended, and its session and keys
@@ -45,6 +55,8 @@ export class NewClusterRows {
   readonly #ended: LeaseId[] = [];
   readonly #leases: LeaseId[] = [];
   readonly #keepsHistoryId: boolean;
+  readonly #keepsTimedHolds: boolean;
+  readonly #keptLeases = new Set<string>();
   /** The ended leases that the new state remembers. */
   readonly #remembered = new Set<LeaseId>();
   #firstEndedNumber: number | null = null;
@@ -53,9 +65,9 @@ export class NewClusterRows {
   /**
    * @param meta the backup's metadata after `raiseRevisions`
    * @param attached must have scanned all rows of the backup
-   * @param keepsHistoryId for a state that continues its cluster
    */
-  constructor(meta: StateMeta, attached: AttachedKeys, keepsHistoryId = false) {
+  constructor(meta: StateMeta, attached: AttachedKeys, { keepsHistoryId = false, keepsTimedHolds = false }: Kept = {}) {
+    this.#keepsTimedHolds = keepsTimedHolds;
     this.#keepsHistoryId = keepsHistoryId;
     this.#meta = meta;
     this.#attached = attached;
@@ -83,14 +95,19 @@ export class NewClusterRows {
         output.push(metaRow(this.#meta));
         return;
       case SECTIONS.leases:
-        this.#leases.push(decodeLeaseKey(row.key));
-        return;
+        return this.#addLease(row, output);
       case SECTIONS.endedLeases:
         this.#firstEndedNumber ??= decodeNumberedKey(row.key);
         this.#ended.push(decodeLeaseIdValue(row.value));
         return;
       case SECTIONS.versions:
-        if (!this.#attached.has(attachmentOf(row).key)) output.push(row);
+        if (this.#keepsKey(attachmentOf(row).key)) output.push(row);
+        return;
+      case SECTIONS.lockEntries:
+        if (this.#keptLeases.has(this.#attached.leaseOf(nameOfKey(row.key)) ?? '')) output.push(row);
+        return;
+      case SECTIONS.leaseOwners:
+        if (this.#keptLeases.has(nameOfKey(row.key))) output.push(row);
         return;
       case SECTIONS.authMarks:
       case SECTIONS.credentials:
@@ -117,14 +134,25 @@ export class NewClusterRows {
       case SECTIONS.rollouts:
       case SECTIONS.rolloutWrites:
       case SECTIONS.rolloutParticipants:
-      case SECTIONS.leaseOwners:
-      case SECTIONS.lockEntries:
       case SECTIONS.sessions:
       case SECTIONS.sessionOutcomes:
         return;
       default:
         checkRows(false, `a row of the unknown section ${section}`);
     }
+  }
+
+  #addLease(row: StateRow, output: StateRow[]): void {
+    const leaseId = decodeLeaseKey(row.key);
+    if (this.#keepsTimedHolds && decodeLeaseValue(row.value).isHold === true) {
+      this.#keptLeases.add(leaseId);
+      output.push(row);
+    } else this.#leases.push(leaseId);
+  }
+
+  #keepsKey(key: string): boolean {
+    const leaseId = this.#attached.leaseOf(key);
+    return leaseId === null || this.#keptLeases.has(leaseId);
   }
 
   /** Emits the ended-lease rows, once. The backup's live leases come last, and the last `MAX_ENDED_LEASES` are kept. */

@@ -1,8 +1,9 @@
 import { revision } from '../ids.js';
+import { clockRevision } from '../mvcc/clock-revision.js';
 import type { StateMeta } from '../rows/section-rows.js';
 
 /**
- * How much a restore raises the revision, and so all future fencing tokens. The original cluster may have kept running
+ * The most that a restore adds to the revision, before the jump to the clock. The original cluster may have kept running
  * after the backup. Its tokens stay below the new ones unless it made about 10^12 more writes (two years at 18,000 per
  * second).
  */
@@ -14,11 +15,15 @@ const MAX_RAISED = Number.MAX_SAFE_INTEGER - RESTORE_REVISION_STEP;
  * Returns the metadata for a new cluster that is restored from this state. All history counts as compacted, so a client
  * gets COMPACTED for any revision of the old cluster, even one from after the backup. The index and term are raised
  * too, so that no log entry of the old cluster can be mistaken for one of the new.
+ * @param backedUpAtMs by the clock of the node that made the backup
  * @returns null if a number would get too close to 2^53
  */
-export function raiseRevisions(meta: StateMeta): StateMeta | null {
+export function raiseRevisions(meta: StateMeta, backedUpAtMs: number = 0): StateMeta | null {
   const { position, hash } = meta;
-  const raised = meta.revision + RESTORE_REVISION_STEP;
+  // A history that got ahead of the clock would be above the one that follows it.
+  const byClock = clockRevision(backedUpAtMs);
+  const limit = byClock > Math.max(meta.revision, RESTORE_REVISION_STEP) ? byClock : Infinity;
+  const raised = Math.min(meta.revision + RESTORE_REVISION_STEP, limit);
   const index = position.index + RESTORE_REVISION_STEP;
   const term = position.term + 1;
   if (Math.max(raised, index, term) > MAX_RAISED) return null;

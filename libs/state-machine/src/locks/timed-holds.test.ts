@@ -1,13 +1,16 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BEHAVIOURS } from '../behaviour-flags.js';
+import { AttachedKeys, NewClusterRows } from '../checkpoint/new-cluster-rows.js';
+import { raiseRevisions } from '../checkpoint/raise-revisions.js';
 import { versionOfCommand } from '../command-table.js';
 import type { Command } from '../commands.js';
 import { MAX_LEASES_FOR_HOLDS } from '../limits.js';
+import { decodeMeta } from '../rows/section-rows.js';
 import type { StateMachine } from '../state-machine.js';
 import { delPrefix, enter, evict, grant, lease, leave, put } from '../test-support/commands.js';
 import { expire, lockEnter, lockLeave, timedEnter } from '../test-support/lock-commands.js';
-import { restored, RowStore } from '../test-support/row-store.js';
+import { restored, RowStore, rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
 const SESSIONS = [1, 2, 3];
@@ -76,6 +79,40 @@ it('timed holds have their lease exactly while they hold all of their locks, als
   );
   fc.assert(property, { seed: 1, numRuns: 40 });
 });
+
+it.each([true, false])(
+  'timed holds, and nothing of a session, remain in a copy that keeps them: %s',
+  (keepsTimedHolds) => {
+    const underHold = fc.tuple(names, holds).map(([name, hold]) => enter(name, hold));
+    const holdsOf = (state: StateMachine) =>
+      HOLDS.map((hold) => [state.timedHold(lease(hold)), state.lease(lease(hold))]);
+    const keysOf = (state: StateMachine) =>
+      NAMES.flatMap((name) => state.queue('locks', name).map(({ record }) => record));
+    const property = fc.property(
+      fc.array(fc.oneof(commands, commands, commands, underHold), { minLength: 8 }),
+      (list) => {
+        const [old, copy, attached] = [new TestMachine(), new TestMachine(), new AttachedKeys()];
+        old.run(...SESSIONS.map((number) => grant(number)), ...list);
+        const rows = rowsOf(old.state);
+        const meta = raiseRevisions(decodeMeta(rows[0] ?? expect.fail('no rows'))) ?? expect.fail('no room');
+        attached.note(rows);
+        const converter = new NewClusterRows(meta, attached, { keepsTimedHolds });
+        const restore = copy.state.beginRestore();
+        restore.add([...converter.take(rows), ...converter.finish()]);
+        restore.finish(meta.position);
+        copy.term = meta.position.term;
+
+        const { state: kept } = keepsTimedHolds ? old : new TestMachine();
+        expect(holdsOf(copy.state)).toEqual(holdsOf(kept));
+        const ofHolds = keysOf(kept).filter(({ leaseId }) => HOLDS.some((hold) => lease(hold) === leaseId));
+        expect(keysOf(copy.state).map(({ key }) => key)).toEqual(ofHolds.map(({ key }) => key));
+        copy.run(...HOLDS.map(end));
+        expect([copy.state.leaseCount, keysOf(copy.state)]).toEqual([0, []]);
+      },
+    );
+    fc.assert(property, { seed: 1, numRuns: 80 });
+  },
+);
 
 it('timed holds are neither started nor shortened by a request that arrives late', () => {
   const machine = new TestMachine();

@@ -3,7 +3,7 @@ import type { ColdRecord } from '../mvcc/cold-record.js';
 import { ByteWriter, LEASE_ID_BYTES } from '../codec/byte-sink.js';
 import { leaseIdAt, textAt, uint32At, uint64At } from '../codec/byte-source.js';
 import { checkRows, CorruptStateRows } from './corrupt-state-rows.js';
-import { key, revision, type Key, type Revision } from '../ids.js';
+import { key, revision, type Key, type LeaseId, type Revision } from '../ids.js';
 import { invariant } from '../invariant.js';
 import type { ColdKeyRecord, KeyRecord } from '../mvcc/key-record.js';
 import { isRecord, isTombstone, type KeyVersion } from '../mvcc/key-history.js';
@@ -105,11 +105,15 @@ export function recordOfRow(cold: ColdKeyRecord, value: Uint8Array): KeyRecord {
   return version;
 }
 
-/** Decodes only a version's key, and whether it is attached to a lease. @throws CorruptStateRows */
-export function attachmentOf(row: StateRow): { readonly key: string; readonly isAttached: boolean } {
+/** The revision that wrote a version; 0 for a row of another section. */
+export const revisionOfRow = (row: StateRow): number =>
+  row.key[0] === SECTIONS.versions ? uint64At(row.key, KEY_OFFSETS.modRevision) : 0;
+
+/** Decodes only a version's key and lease. @throws CorruptStateRows */
+export function attachmentOf(row: StateRow): { readonly key: string; readonly leaseId: LeaseId | null } {
   const { value } = row;
   const isRecordRow = value[OFFSETS.flags] === FLAGS.record && value.length >= OFFSETS.value;
-  return { key: keyOf(row), isAttached: isRecordRow && hasLease(value) };
+  return { key: keyOf(row), leaseId: isRecordRow && hasLease(value) ? leaseIdAt(value, OFFSETS.leaseId) : null };
 }
 
 function keyOf(row: StateRow): Key {

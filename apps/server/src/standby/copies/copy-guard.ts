@@ -93,8 +93,8 @@ export class CopyGuard {
 }
 
 function outcomeOf({ endsLeases, renamesHistory }: Verdict, { keptHistory }: Renewed): string {
-  if (renamesHistory) return 'started a new history without leases';
-  if (endsLeases) return 'raised the revision and ended the leases';
+  if (renamesHistory) return 'started a new history without leases, except timed holds';
+  if (endsLeases) return 'raised the revision and ended the leases, except timed holds';
   const raised = 'raised the revision and kept the leases';
   return keptHistory ? raised : `${raised}, but compacted the history, which takes cluster version 9 to keep`;
 }

@@ -1,13 +1,6 @@
-// A copy cannot know how far the original or another copy has got. So a new history starts at a revision that follows
-// from the time, and rises faster than any node writes: every earlier history is still below it.
 import { LogStoreError } from '@latchkey/replica';
+import { clockRevision, MAX_CLOCK_REVISION } from '@latchkey/state-machine';
 
-/** These two can never change, or a later release would start below an earlier one. */
-const EPOCH_MS = Date.UTC(2024, 0, 1);
-export const REVISIONS_PER_MS = 500;
-
-/** The HTTP API and the CLI take revisions of 15 digits. The clock reaches this in 2086. */
-const MAX_FIRST_REVISION = 990_000_000_000_000;
 export const MAX_CLOCK_DIFFERENCE_MS = 60_000;
 
 export type RevisionBounds = {
@@ -25,7 +18,7 @@ export function firstRevision({ issued, processNowMs, databaseNowMs, declaredRev
   const differenceMs = Math.abs(processNowMs - databaseNowMs);
   if (differenceMs > MAX_CLOCK_DIFFERENCE_MS)
     refuse(`the clocks of this machine and the database differ by ${Math.round(differenceMs / 1_000)} s`);
-  const first = (Math.max(processNowMs, databaseNowMs) - EPOCH_MS) * REVISIONS_PER_MS;
+  const first = clockRevision(Math.max(processNowMs, databaseNowMs));
   if (first <= issued) refuse(`its revision ${issued} is ahead of the clock, which gives ${first}`);
   return withinLimit(first);
 }
@@ -45,7 +38,7 @@ export function revisionAfterRestart(bounds: RevisionBounds, warn: (problem: str
 }
 
 function withinLimit(revision: number): number {
-  return revision <= MAX_FIRST_REVISION ? revision : refuse(`revision ${revision} is above ${MAX_FIRST_REVISION}`);
+  return revision <= MAX_CLOCK_REVISION ? revision : refuse(`revision ${revision} is above ${MAX_CLOCK_REVISION}`);
 }
 
 function refuse(reason: string): never {

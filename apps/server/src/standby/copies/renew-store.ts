@@ -10,6 +10,7 @@ import {
   NewClusterRows,
   RESTORE_REVISION_STEP,
   revision,
+  revisionOfRow,
   StateMachine,
   type StateMeta,
 } from '@latchkey/state-machine';
@@ -19,7 +20,7 @@ import { appendJump } from './append-jump.js';
 export type Renewal = {
   readonly nodeId: NodeId;
   readonly verdict: Verdict;
-  /** The highest cluster version that all listed processes can follow. */
+  /** The highest cluster version that all running processes can follow. */
   readonly reachableVersion: number;
   /** Chooses the new revision, given the highest that the store has issued. */
   readonly revisionAbove: (issued: number) => number;
@@ -28,10 +29,11 @@ export type Renewal = {
 export type Renewed = { readonly revision: number; readonly lastIndex: number; readonly keptHistory: boolean };
 
 type Pages = AsyncIterable<readonly StateRow[]>;
+type Scanned = { readonly meta: StateMeta; readonly attached: AttachedKeys; readonly lastWritten: number };
 
 /**
  * Raises the store's revision in one step. If that is all, and the cluster version allows it, an entry in the log does it.
- * Otherwise this does in place what a backup and its restore would do, and installs the result as a snapshot.
+ * Otherwise this does in place what a backup and its restore would do, but keeps timed holds, and installs a snapshot.
  * @throws LogStoreError, CorruptStateRows
  */
 export async function renewStore(
@@ -53,16 +55,17 @@ export async function renewStore(
     const to = revision(revisionAbove(replayed.revision));
     return { revision: to, lastIndex: await appendJump(logStore, durable, { nodeId, cluster, to }), keptHistory: true };
   }
-  const { meta, attached } = await scan(pages());
-  const first = revision(revisionAbove(highestIssued(meta, durable)));
+  const { meta, attached, lastWritten } = await scan(pages());
+  const first = revision(revisionAbove(Math.max(lastWritten, highestIssued(meta, durable))));
   const position = { index: logIndex(meta.position.index + 1), term: term(durable.hardState.currentTerm + 1) };
   const raised = { ...meta, position, revision: first, compactRevision: first, readableFrom: first };
   const snapshot: SnapshotMeta = { ...position, membership: { voters: [nodeId], votersOutgoing: [], learners: [] } };
   const staging = await checkpoints.stageSnapshot(snapshot);
   // Rows that the node would refuse must not replace the only state.
   const trial = new StateMachine().beginRestore();
+  const kept = { keepsHistoryId: !verdict.renamesHistory, keepsTimedHolds: true };
   const converted = verdict.endsLeases
-    ? withoutLeases(pages(), new NewClusterRows(raised, attached, !verdict.renamesHistory))
+    ? withoutLeases(pages(), new NewClusterRows(raised, attached, kept))
     : withMeta(pages(), raised);
   for await (const rows of converted) {
     trial.add(rows);
@@ -74,7 +77,7 @@ export async function renewStore(
   return { revision: first, lastIndex: position.index, keptHistory: false };
 }
 
-/** Until a node runs on it, a restored backup has issued nothing of its jump, which could put it ahead of the clock. */
+/** Until a node runs on it, a restored backup has issued nothing of its step. Before 0.8, that could pass the clock. */
 function highestIssued(meta: StateMeta, { hardState, entries }: DurableState): number {
   const isUnusedRestore = hardState.votedFor === null && entries.length === 0 && meta.revision === meta.compactRevision;
   return isUnusedRestore ? meta.revision - RESTORE_REVISION_STEP : meta.revision;
@@ -90,15 +93,17 @@ async function* pagesOf(checkpoints: CheckpointStore): Pages {
   }
 }
 
-async function scan(pages: Pages): Promise<{ readonly meta: StateMeta; readonly attached: AttachedKeys }> {
+async function scan(pages: Pages): Promise<Scanned> {
   const attached = new AttachedKeys();
   let meta: StateMeta | undefined;
+  let lastWritten = 0;
   for await (const rows of pages) {
     meta ??= rows[0] && decodeMeta(rows[0]);
     attached.note(rows);
+    for (const row of rows) lastWritten = Math.max(lastWritten, revisionOfRow(row));
   }
   invariant(meta !== undefined, 'a state has no rows');
-  return { meta, attached };
+  return { meta, attached, lastWritten };
 }
 
 async function* withMeta(pages: Pages, meta: StateMeta): Pages {

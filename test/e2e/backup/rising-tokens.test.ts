@@ -1,0 +1,129 @@
+import { encodeCommandBatch, RESTORE_REVISION_STEP } from '@latchkey/state-machine';
+import { describe, expect, it } from 'vitest';
+import { put } from '../../../libs/state-machine/src/test-support/commands.js';
+import { chances } from '../../support/chances.js';
+import { outsideGate } from '../../support/gate.js';
+import { ClusterLine } from './cluster-line.js';
+
+const SEEDS = [1, 2, 3, 4, 5, 6, ...outsideGate(Array.from({ length: 54 }, (_, at) => at + 7))];
+const STEPS = 10;
+const DAY_MS = 86_400_000;
+const PUT = encodeCommandBatch({ origin: { type: 'none' }, commands: [put('key', 'value')] });
+const MAY_REPEAT = expect.stringContaining('cannot raise the tokens by the clock');
+
+/** Every start after a restore can fail in its first election, or lack a node. */
+async function startRestored(line: ClusterLine, below: (bound: number) => number): Promise<void> {
+  if (below(3) === 0) {
+    await line.start();
+    await line.clock.advance(below(1_500));
+    await line.stop();
+  }
+  await line.start({}, 2 + below(2));
+}
+
+async function expectAgreement(line: ClusterLine): Promise<void> {
+  await line.start();
+  await line.clock.advance(2_000);
+  const states = line.running.map(({ node: { state, isReady } }) => {
+    const { revision, stateHash, historyId } = state.reader;
+    return { revision, stateHash, historyId, isReady };
+  });
+  expect(states).toEqual(line.nodes.map(() => ({ ...states[0], isReady: true })));
+}
+
+/** A backup at that cluster version, and the last token, which is from after a later jump. */
+async function backupBeforeJump(line: ClusterLine, maxClusterVersion: number) {
+  await line.start({ maxClusterVersion });
+  await line.tokens();
+  const path = await line.backUp();
+  await line.jump(false);
+  await line.start();
+  return { path, last: Math.max(...(await line.tokens())) };
+}
+
+describe('fencing tokens', () => {
+  it.each(SEEDS)('rise through backups, jumps, restores and growth, and all nodes agree (seed %i)', async (seed) => {
+    const [line, below] = [new ClusterLine(seed), chances(seed)];
+    await line.start({ maxClusterVersion: 4 + (seed % 6) });
+    let last = Math.max(...(await line.tokens()));
+    const backups = [await line.backUp()];
+    const story: string[] = [];
+    while (story.length < STEPS) {
+      const moves = ['restore', 'restore', 'standbys', ...(line.nodes.length === 1 ? ['jump', 'copy', 'grow'] : [])];
+      const move = moves[below(moves.length)] ?? '';
+      const [at, size] = [below(backups.length), move === 'restore' ? 1 + 2 * below(2) : 1];
+      const isRestore = move === 'restore' || move === 'standbys';
+      story.push(isRestore ? `${move} of backup ${at} on ${size}` : move);
+      if (isRestore) await line.restore(backups[at] ?? '', size);
+      if (move === 'restore') await startRestored(line, below);
+      else if (move === 'grow') await line.grow();
+      else await line.jump(move !== 'jump').then(() => line.start());
+      const tokens = await line.tokens();
+      expect(Math.min(...tokens), story.join(', ')).toBeGreaterThan(last);
+      last = Math.max(...tokens);
+      await expectAgreement(line);
+      backups.push(await line.backUp());
+    }
+    expect(line.warnings).not.toContainEqual(MAY_REPEAT);
+  });
+
+  it.each([4, 8, 9])('rise if a node is absent after the restore of a backup of version %i', async (version) => {
+    const line = new ClusterLine(1);
+    const { path, last } = await backupBeforeJump(line, version);
+    await line.restore(path, 3);
+    await line.start({}, 2);
+    expect(Math.min(...(await line.tokens()))).toBeGreaterThan(last);
+    await expectAgreement(line);
+  });
+
+  it('have risen before a restored node lets its first read or write through', async () => {
+    const line = new ClusterLine(1);
+    const { path, last } = await backupBeforeJump(line, 9);
+    await line.restore(path, 3);
+    await line.start();
+    await line.clock.advance(400);
+    const calls = line.running.flatMap(({ node: { serving, state } }) => [
+      serving.readBarrier().then(() => state.reader.revision),
+      serving.propose(PUT).then(({ revisions }) => revisions[0]?.revision ?? 0),
+    ]);
+    expect(Math.min(...(await line.settle(Promise.all(calls))))).toBeGreaterThan(last);
+  });
+
+  it('jump only at the first start of a restored cluster', async () => {
+    const line = new ClusterLine(1);
+    await line.restore((await backupBeforeJump(line, 9)).path, 1);
+    await line.start();
+    const [first = 0] = await line.tokens();
+    await line.stop();
+    await line.start();
+    expect(await line.tokens()).toEqual([first + 2]);
+  });
+
+  it.each([4, 8])('rise by a step, with a warning, in a restored cluster that is held at %i', async (version) => {
+    const line = new ClusterLine(1);
+    await line.restore((await backupBeforeJump(line, version)).path, 3);
+    await line.start({ maxClusterVersion: version });
+    expect(Math.min(...(await line.tokens()))).toBe(RESTORE_REVISION_STEP + 4);
+    expect(line.running.map(({ node }) => node.clusterVersion.current)).toEqual([version, version, version]);
+    expect(line.warnings).toContainEqual(MAY_REPEAT);
+  });
+
+  it.each([0, DAY_MS])('rise by a step, with a warning, if the clock is behind them (backup: +%i ms)', async (ms) => {
+    const line = new ClusterLine(1);
+    await backupBeforeJump(line, 9);
+    await line.jump(false, DAY_MS);
+    await line.start();
+    const [last = 0] = await line.tokens();
+    await line.restore(await line.backUp(ms), 1);
+    await line.start();
+    expect(Math.min(...(await line.tokens()))).toBeGreaterThan(last + RESTORE_REVISION_STEP);
+    expect(line.warnings).toContainEqual(MAY_REPEAT);
+  });
+
+  it('are refused by standbys whose clock is behind the restored writes', async () => {
+    const line = new ClusterLine(1);
+    await backupBeforeJump(line, 9);
+    await line.restore(await line.backUp(), 1);
+    await expect(line.jump(true, -DAY_MS)).rejects.toThrow('is ahead of the clock');
+  });
+});
