@@ -38,6 +38,7 @@ export {
   controlNotesOf,
   detailsOf,
   eventText,
+  nextRunMs,
   outcomeText,
   parseFireTime,
   requesterText,

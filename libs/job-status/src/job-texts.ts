@@ -42,6 +42,10 @@ export function warningsOf({ name, problems, lastRun }: JobStatus): readonly str
 export const stateText = ({ state, retrying }: JobStatus): string =>
   retrying && state === 'running' ? 'retrying' : state;
 
+/** When a replica next calls the job. A retry that waits comes before the next fire time, or holds it up. */
+export const nextRunMs = ({ retrying, nextFireTimeMs, paused, replicaCount }: JobStatus): number | null =>
+  paused === null && replicaCount > 0 ? (retrying?.atMs ?? nextFireTimeMs) : null;
+
 /** What an entry of the history is called. */
 export const eventText = (event: JobEvent): string =>
   event.kind === 'run' ? event.outcome : 'dismissed' in event ? 'dismissed' : event.kind;

@@ -1,4 +1,4 @@
-import { controlNotesOf, stateText, warningsOf, type JobStatus } from '@latchkey/job-status';
+import { controlNotesOf, nextRunMs, stateText, warningsOf, type JobStatus } from '@latchkey/job-status';
 import { useState, type ReactNode } from 'react';
 import { DataTable } from '../components/data-table.js';
 import { Paged } from '../components/listing.js';
@@ -37,15 +37,17 @@ export const JOB_COLUMNS: Readonly<Record<string, (job: JobStatus) => ReactNode>
       {failureCount > 0 && detail(counted(failureCount, 'failure') + (lastSuccessAtMs === null ? '' : ' since'))}
     </div>
   ),
-  'Next run': ({ nextFireTimeMs, replicaCount, lastRun }) =>
-    replicaCount === 0 ? (
+  'Next run': (job) => {
+    const [{ replicaCount, lastRun }, nextMs] = [job, nextRunMs(job)];
+    return replicaCount === 0 ? (
       lastRun?.outcome !== 'unrecorded' && <Tag tone="warn">no replica</Tag>
     ) : (
       <div>
-        {nextFireTimeMs === null ? 'None' : formatTime(nextFireTimeMs)}
+        {nextMs === null ? 'None' : formatTime(nextMs)}
         {detail(counted(replicaCount, 'replica'))}
       </div>
-    ),
+    );
+  },
 };
 
 const COLUMNS: typeof JOB_COLUMNS = {

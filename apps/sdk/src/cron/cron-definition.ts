@@ -27,6 +27,9 @@ type UntypedProgress = { readonly checkpoint?: any; readonly save?: any };
 export type CronContext<Checkpoint = unknown> = LockContext & {
   /** The scheduled time, which is the same on every replica. */
   readonly fireTime: Date;
+  /** A number: 1 for the first call of a fire time, and one more for each `retry`. A run that is resumed keeps its number. */
+  // oxlint-disable-next-line typescript/no-explicit-any -- as for `UntypedProgress`
+  readonly attempt?: any;
 } & (unknown extends Checkpoint ? UntypedProgress : CronProgress<Checkpoint>);
 
 // The type of a method also accepts a function with a narrower parameter.

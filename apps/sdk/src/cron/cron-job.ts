@@ -79,12 +79,13 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
     const { timeZone = 'UTC' } = options;
     const log = logTo(options.logger);
     const disabled = typeof options.disabled === 'function' ? options.disabled() : options.disabled;
-    if (readFlag('cron', 'disabled', disabled)) return { name, stop: doNothing, [Symbol.asyncDispose]: doNothing };
+    const call = { callee: 'cron', job: name };
+    if (readFlag(call, 'disabled', disabled)) return { name, stop: doNothing, [Symbol.asyncDispose]: doNothing };
     const job = {
       name,
       schedule: parseSchedule(expression, timeZone, `the schedule of the job ${name}`),
       schedules: [withNamedZone(name, { expression, timeZone }, log)],
-      ...readPolicy('cron', options),
+      ...readPolicy(call, options),
       work,
       call: callAsWork(core, name),
     };

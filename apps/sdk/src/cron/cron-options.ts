@@ -12,13 +12,20 @@ const MAX_BACKOFF_MS = 24 * 60 * 60_000;
 export const invalid = (field: string, message: string): Error =>
   new InvalidArgumentError(message, { details: { field } });
 
+/** The function or decorator that was given the options, and the name of its job. */
+type JobCall = { readonly callee: string; readonly job: string };
+
+export function checkCatchUp(catchUp: unknown = false): void {
+  if (typeof catchUp !== 'boolean' && catchUp !== 'all')
+    throw invalid('catchUp', "catchUp must be true or false, or 'all'");
+}
+
 export function readPolicy(
-  call: string,
+  call: JobCall,
   options: Partial<Record<'catchUp' | 'timeoutMs' | 'retry' | 'compactHistory', unknown>>,
 ): RunPolicy {
   const { catchUp = false, timeoutMs, retry } = options;
-  if (typeof catchUp !== 'boolean' && catchUp !== 'all')
-    throw invalid('catchUp', "catchUp must be true or false, or 'all'");
+  checkCatchUp(catchUp);
   return {
     catchUp: catchUp !== false,
     runsAll: catchUp === 'all',
@@ -28,28 +35,35 @@ export function readPolicy(
   };
 }
 
-function readRetry(call: string, value: unknown = null): RunPolicy['retry'] {
+const isCount = (value: unknown): value is number =>
+  Number.isInteger(value) && Number(value) >= 1 && Number(value) <= MAX_RETRY_ATTEMPTS;
+
+function readRetry(call: JobCall, value: unknown = null): RunPolicy['retry'] {
   if (value === null) return undefined;
   const { attempts, backoffMs = 1_000, ...others } = Object(value);
-  const isCount = Number.isInteger(attempts) && attempts >= 1 && attempts <= MAX_RETRY_ATTEMPTS;
   const isDelay = typeof backoffMs === 'number' && backoffMs >= 0 && backoffMs <= MAX_BACKOFF_MS;
-  // With other fields, it may belong to a program's own retries.
-  if (isCount && isDelay && Object.keys(others).length === 0) return { attempts, backoffMs };
-  warnOfValue(call, 'retry', '{ attempts, backoffMs }, with 1 to 1,000 attempts and a delay of up to 24 hours');
+  // A number, or an object with other fields, may belong to a program's own retries.
+  if (isCount(attempts) && isDelay && Object.keys(others).length === 0) return { attempts, backoffMs };
+  const wanted = '{ attempts, backoffMs }, with 1 to 1,000 attempts and a delay of up to 24 hours';
+  const advice = isCount(value) ? `. For ${value} calls in all, write retry: { attempts: ${value} }` : '';
+  warnOfValue(call, 'retry', wanted, `is never retried${advice}`);
   return undefined;
 }
 
 /** Programs for 0.5 may pass anything under the names of later options, so a wrong value is no error. */
-function warnOfValue(call: string, field: string, wanted: string): void {
-  warnOnce('LATCHKEY_UNKNOWN_OPTION', `${call}() ignores "${field}", which must be ${wanted}`);
+function warnOfValue({ callee, job }: JobCall, field: string, wanted: string, result = 'runs without it'): void {
+  warnOnce(
+    'LATCHKEY_UNKNOWN_OPTION',
+    `${callee}() ignores "${field}", which must be ${wanted}; the job ${job} ${result}`,
+  );
 }
 
-export function readFlag(call: string, field: string, value: unknown = null): boolean {
+export function readFlag(call: JobCall, field: string, value: unknown = null): boolean {
   if (value !== null && typeof value !== 'boolean') warnOfValue(call, field, 'true or false');
   return value === true;
 }
 
-function readTimeoutMs(call: string, value: unknown = null): number | undefined {
+function readTimeoutMs(call: JobCall, value: unknown = null): number | undefined {
   if (typeof value === 'number' && value >= 1 && value <= MAX_TIMEOUT_MS) return value;
   if (value !== null && value !== Infinity) warnOfValue(call, 'timeoutMs', 'milliseconds, from 1 ms to 24 days');
   return undefined;

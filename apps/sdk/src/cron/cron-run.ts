@@ -9,6 +9,7 @@ import { childController, whenAborted } from '../jobs/waiting.js';
 import { watchUncaughtErrors } from '../partitions/uncaught-errors.js';
 import type { Hold, JobScope } from './client-adapter.js';
 import type { CronContext } from './cron-definition.js';
+import type { Start } from './decision.js';
 import type { StoredRun } from './job-storage.js';
 import { endOf, step, type RunEffect, type RunEvent, type RunState } from './run-machine.js';
 
@@ -21,6 +22,7 @@ const TICK_MS = 10_000;
 export class CronRun {
   returnedAtMs: number | null = null;
   state: RunState;
+  readonly #attempt: number;
   /** The function's signal. */
   readonly #abort: AbortController;
   /** Ends the run's timers and listeners. */
@@ -34,8 +36,9 @@ export class CronRun {
     private readonly scope: JobScope,
     private readonly hold: Hold,
     private readonly stored: StoredRun,
-    fireTimeMs: number,
+    { fireTimeMs, failures = 0 }: Start,
   ) {
+    this.#attempt = failures + 1;
     const nextFireMs = scope.job.schedule(Math.max(fireTimeMs, scope.host.clock.nowMs()));
     this.state = { job: scope.job, fireTimeMs, nextFireMs };
     this.#abort = childController(hold.signal);
@@ -146,7 +149,8 @@ export class CronRun {
   async #call(fireTime: Date): Promise<void> {
     const { host, job } = this.scope;
     const { signal } = this.#abort;
-    const context = { ...this.hold.context, signal, fireTime, checkpoint: this.stored.checkpoint, save: this.#save };
+    const { checkpoint } = this.stored;
+    const context = { ...this.hold.context, signal, fireTime, attempt: this.#attempt, checkpoint, save: this.#save };
     const thrown = await failureOf(job.call(this.#work, context));
     this.returnedAtMs = host.clock.nowMs();
     this.send(thrown === null ? 'returned' : this.#hadThrown && (await this.#hadThrown) ? 'threwBeforeStop' : 'threw');

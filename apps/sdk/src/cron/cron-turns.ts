@@ -79,7 +79,8 @@ export class CronTurns {
     return 'idle';
   }
 
-  async #run(hold: Hold, stored: StoredRun, { fireTimeMs, request }: Start): Promise<Progress> {
+  async #run(hold: Hold, stored: StoredRun, start: Start): Promise<Progress> {
+    const { fireTimeMs, request } = start;
     const { host } = this.scope;
     try {
       hold.context.lock.assertHeld();
@@ -89,7 +90,7 @@ export class CronTurns {
       void stored.end(endOf('startCutShort', host.stopping.aborted ? { stop: 'stop' } : {}), error);
       return 'pending';
     }
-    const run = new CronRun(this.scope, hold, stored, fireTimeMs);
+    const run = new CronRun(this.scope, hold, stored, start);
     const fromMs = host.clock.nowMs();
     const own = request && host.shutdown?.ownRequest();
     const over = run.perform(request !== undefined, own).finally(() => {
@@ -128,9 +129,10 @@ export class CronTurns {
     else if (reason === 'unfinished') log.warn(`${name} repeats ${time}, whose run crashed or lost its lock`);
     if (reason !== 'due' || claimMs === -Infinity) return;
     // Only the claims show a fire time that every replica missed, as when none was up. A pause is no miss.
-    const firstMs = this.scope.job.runsAll
-      ? firstFireTimeIn(view, { afterMs: claimMs, untilMs: fireTimeMs })
-      : this.scope.job.schedule(Math.max(claimMs, summary.missed === null ? (summary.throughMs ?? 0) : 0));
+    const { runsAll, schedule } = this.scope.job;
+    const afterMs = runsAll || summary.missed !== null ? claimMs : Math.max(claimMs, summary.throughMs ?? 0);
+    // As in the history, each schedule counts only while the job had it. A role that may read only the claim knows no other.
+    const firstMs = view.known.length > 0 ? firstFireTimeIn(view, { afterMs, untilMs: fireTimeMs }) : schedule(afterMs);
     if (firstMs < fireTimeMs)
       log.warn(`${name} ran on no replica for the fire times from ${timeOf(firstMs)} until ${time}`);
   }

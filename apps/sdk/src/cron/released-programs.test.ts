@@ -102,15 +102,33 @@ it.each([
   const work = vi.fn<(context: CronContext) => unknown>(() => new Promise(() => undefined));
   for (const [index, value] of values.entries()) {
     await fleet.operator.cron(`job-${index}`, '0 3 * * *', work, { [field]: value });
-    CronOnce('0 3 * * *', { [field]: value });
+    CronOnce('0 3 * * *', { [field]: value })(
+      class Reports {
+        send(): void {}
+      }.prototype,
+      `send${index}`,
+      {},
+    );
   }
   await fleet.goTo('01T03:00');
   await fleet.pass(10_000);
   expect(work.mock.calls.map(([{ signal }]) => signal.aborted)).toEqual(values.map(() => false));
-  expect(warn.mock.calls.map(([text]) => String(text).split(',')[0])).toEqual([
-    `cron() ignores "${field}"`,
-    `@CronOnce() ignores "${field}"`,
-  ]);
+  expect(warn.mock.calls.map(([text]) => String(text).replace(/,.*;/, ';'))).toEqual(
+    values.flatMap((_, index) => [
+      `cron() ignores "${field}"; the job job-${index} runs without it`,
+      `@CronOnce() ignores "${field}"; the job Reports.send${index} runs without it`,
+    ]),
+  );
+});
+
+it('a number as retry repeats no run, and the warning says so for the job', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  await fleet.add({ retry: 3 as never });
+  await fleet.goTo('01T03:00');
+  await fleet.finish('no bank');
+  await fleet.pass(60_000);
+  expect(fleet.calls.map(({ attempt }) => attempt)).toEqual([1]);
+  expect(warn.mock.lastCall?.[0]).toMatch(/the job billing is never retried.* retry: \{ attempts: 3 \}$/);
 });
 
 describe.each([true, false])('a function that ignores the loss of its session (catchUp: %s)', (catchUp) => {

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { CronFleet } from '../test-support/cron-fleet.js';
+import { nextRunMs } from '@latchkey/job-status';
+import { at, CronFleet } from '../test-support/cron-fleet.js';
 
 let fleet: CronFleet;
 beforeEach(async () => {
@@ -33,6 +34,21 @@ describe.each([false, true, 'all'] as const)('retry (catchUp: %s)', (catchUp) =>
     await fleet.finish('no bank');
     await fleet.goTo('01T09:00');
     expect([fleet.starts, await fleet.shown()]).toEqual([Array(3).fill('01T03:00'), 'failed: failed']);
+    await fleet.add({ catchUp, retry });
+    await fleet.goTo('02T03:00');
+    expect(fleet.calls.map(({ attempt }) => attempt)).toEqual([1, 2, 3, 1]);
+  });
+
+  it('is the next run, unless the job is paused', async () => {
+    const next = async () => nextRunMs((await fleet.controls.status()) ?? expect.unreachable());
+    await start();
+    await fleet.finish('no bank');
+    expect(await next()).toBe(at('01T03:01:10').getTime());
+    await fleet.controls.pause();
+    expect(await next()).toBeNull();
+    await fleet.controls.resume();
+    await fleet.pass(60_000);
+    expect(await next()).toBe(at('02T03:00').getTime());
   });
 
   it('waits for a pause to end', async () => {

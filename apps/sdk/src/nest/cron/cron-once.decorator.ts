@@ -1,5 +1,5 @@
 import type { CronRetry } from '../../cron/cron-definition.js';
-import { readFlag, readPolicy } from '../../cron/cron-options.js';
+import { checkCatchUp, readFlag, readPolicy } from '../../cron/cron-options.js';
 import { parseSchedule } from '../../cron/schedule.js';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { CHECKED_LATER, optionCheck, TEXT } from '../../option-checks.js';
@@ -64,16 +64,22 @@ export function CronOnce<Provider>(
       { details: { field: 'expression' } },
     );
   if (typeof expression !== 'function') parseSchedule(expression, timeZone, `@CronOnce('${expression}')`);
-  const disabled =
-    typeof options.disabled === 'function' ? options.disabled : readFlag('@CronOnce', 'disabled', options.disabled);
-  const job = {
-    name: options.name,
-    timeZone,
-    policy: readPolicy('@CronOnce', options),
-    isDisabled: () => readFlag('@CronOnce', 'disabled', typeof disabled === 'function' ? disabled() : disabled),
-    // The provider is an instance of the decorated class. `parseSchedule` refuses undefined.
-    expressionOf: (provider: object) =>
-      typeof expression === 'function' ? (expression(provider as Provider) as string) : expression,
+  checkCatchUp(options.catchUp);
+  const { name, disabled } = options;
+  return (target, key) => {
+    const declaredAs = labelOf(target, key);
+    const call = { callee: '@CronOnce', job: name ?? declaredAs };
+    const isOff = typeof disabled !== 'function' && readFlag(call, 'disabled', disabled);
+    addTrigger(target, key, {
+      decorator: 'CronOnce',
+      name,
+      timeZone,
+      declaredAs,
+      policy: readPolicy(call, options),
+      isDisabled: () => (typeof disabled === 'function' ? readFlag(call, 'disabled', disabled()) : isOff),
+      // The provider is an instance of the decorated class. `parseSchedule` refuses undefined.
+      expressionOf: (provider: object) =>
+        typeof expression === 'function' ? (expression(provider as Provider) as string) : expression,
+    });
   };
-  return (target, key) => addTrigger(target, key, { decorator: 'CronOnce', ...job, declaredAs: labelOf(target, key) });
 }
