@@ -19,6 +19,19 @@ it('shows what a service falls back to, and returns once it has applied that', a
   expect([(await team.sync()).code, seen.at(-1)]).toEqual([0, { min: 1, max: 100 }]);
 });
 
+it('says that a null removes nothing below it, and which layer the values come from', async () => {
+  const team = await teamOf('blank');
+  team.commit({ 'base.yaml': 'limits: {max: 100}', 'app.yaml': 'rate: 1' });
+  await team.sync();
+  const { live } = await team.serve();
+  team.commit({ 'app.yaml': 'rate: 1\nlimits: null' });
+  for (const { text } of [await team.plan(), await team.sync()])
+    expect(text).toContain('limits: stays {"max":100}, from base; the null in app removes nothing below it');
+  expect(live.value).toMatchObject({ max: 100 });
+  team.commit({ 'app.yaml': 'rate: 1' });
+  expect((await team.plan()).text).toContain('limits: stays {"max":100}, from base\n');
+});
+
 it.each([
   ['down', '{min: 1}', '{max: 200}', '{min: 1, max: 200}', '{}', [[1, 200]]],
   ['up', '{min: 1, max: 200}', '{}', '{min: 1}', '{max: 200}', [[1, 200]]],

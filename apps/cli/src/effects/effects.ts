@@ -13,6 +13,8 @@ export type Effect = Part & {
   readonly previousNamespace: string | null;
   /** The service's layers. */
   readonly namespaces: readonly string[];
+  /** The layer whose null at this path leaves the keys below it in force. */
+  readonly nullIn?: string;
 };
 
 export type Effects = {
@@ -86,6 +88,8 @@ function ofStack(fleet: Fleet, stack: Stack, changes: Changes): readonly Effect[
       const { path } = part;
       const namespace = after === undefined ? null : (now.namespaceAt(path) ?? now.namespaceAt(key) ?? null);
       const previousNamespace = old.namespaceAt(path) ?? old.namespaceAt(key) ?? null;
+      const blank =
+        isFolder(part.after) && now.sourcesOf(path).find((each) => each.key === path && each.value === null);
       // A list can lose one item and gain another at the same index.
       parts.set(`${part.after === undefined ? '-' : '+'}${path}`, {
         path,
@@ -94,6 +98,7 @@ function ofStack(fleet: Fleet, stack: Stack, changes: Changes): readonly Effect[
         namespace,
         previousNamespace,
         namespaces,
+        ...(blank && { nullIn: blank.namespace }),
       });
     }
   }
@@ -120,7 +125,7 @@ export const isFallback = ({ after, namespace, previousNamespace, namespaces }: 
   after === undefined || namespaces.indexOf(namespace ?? '') < namespaces.indexOf(previousNamespace ?? '');
 
 export function effectText(effect: Effect): string {
-  const { path, before, after, namespace, namespaces } = effect;
+  const { path, before, after, namespace, namespaces, nullIn } = effect;
   const isSame = differingParts(path, before, after).length === 0 && !hasMask(after);
   const isReordered = isFolder(before) && isFolder(after) && JSON.stringify(before) !== JSON.stringify(after);
   const order = (value: unknown): string => shortJson(Object.keys(Object(value)));
@@ -129,7 +134,10 @@ export function effectText(effect: Effect): string {
     : isSame
       ? `${printable(path)}: stays ${shortJson(after)}`
       : partText(effect);
-  return namespace === null || namespaces.length === 1 ? change : `${change}, from ${printable(namespace)}`;
+  const source = namespace === null || namespaces.length === 1 ? '' : `, from ${printable(namespace)}`;
+  const note =
+    nullIn === undefined ? '' : `; the null in ${printable(nullIn)} removes nothing below it, so override each key`;
+  return change + source + note;
 }
 
 export const overlap = (one: string, other: string): boolean => isWithin(one, other) || isWithin(other, one);

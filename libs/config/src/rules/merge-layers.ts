@@ -95,7 +95,8 @@ export class MergedLayers<Entry extends LayerSetting> {
   /** The layer that the value at a path comes from, or else that of its first field. */
   namespaceAt(path: string): string | undefined {
     const holder = this.#holderOf(path);
-    return (holder && fieldOf(holder, path) !== undefined ? holder : (this.#below(path)[0] ?? holder))?.namespace;
+    // A null adds nothing to the keys below it.
+    return (holder && (fieldOf(holder, path) ?? null) !== null ? holder : (this.#below(path)[0] ?? holder))?.namespace;
   }
 
   /** The merged setting at each key with this prefix that a layer has. */
