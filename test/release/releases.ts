@@ -11,6 +11,7 @@ export const COMMITS: Readonly<Record<string, string>> = {
   '0.4.0': '13430cb76e439f26e2f9d3c48be5ade80cf8d289',
   '0.5.0': 'd50668a02deb2c34ecabe3e4656e60d2297e8a4d',
   '0.6.0': '446c258f5788a54afcbf2df166434ca2a294be09',
+  '0.7.0': '6cccf77501644bde9ed7a99895e274f3b42a18f1',
 };
 export const VERSIONS: readonly string[] = Object.keys(COMMITS);
 

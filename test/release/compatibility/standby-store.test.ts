@@ -12,7 +12,7 @@ import type { Program } from '../../support/launcher/program.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { waitFor } from '../../support/wait-for.js';
-import { isLastOfItsFormats } from '../releases.js';
+import { isAtLeast, isLastOfItsFormats } from '../releases.js';
 import type { RecordedPair } from './capture/standby-store.js';
 import { STANDBY_STORES } from './fixture.js';
 
@@ -50,8 +50,8 @@ describe.each(narrowInGate(STANDBY_STORES, isLastOfItsFormats))(
       await program?.stop('SIGKILL');
     });
 
-    function returnToCapture(): void {
-      const clock = vi.spyOn(Date, 'now').mockReturnValue(recorded.capturedAtMs);
+    function returnToCapture(laterMs = 0): void {
+      const clock = vi.spyOn(Date, 'now').mockReturnValue(recorded.capturedAtMs + laterMs);
       onTestFinished(() => clock.mockRestore());
     }
 
@@ -91,6 +91,37 @@ describe.each(narrowInGate(STANDBY_STORES, isLastOfItsFormats))(
       expect(await controls.run()).toMatchObject({ fireTimeMs, outcome: 'succeeded' });
       expect(work).toHaveBeenCalledOnce();
     });
+
+    if (isAtLeast(fixtures, '0.7.0')) {
+      it('has started beside the heartbeat of a pooled process', () => {
+        expect(fixtures.text('n1.sql')).toMatch(/setval\('latchkey.heartbeat_1', \d{10,}/);
+      });
+
+      it('makes the retry that was waiting, with its count and checkpoint', async () => {
+        returnToCapture(DAY_MS / 24);
+        const [controls, work] = [client.job('retried'), vi.fn<(context: CronContext) => void>()];
+        expect(await controls.status()).toMatchObject({ retrying: { fireTimeMs, attempt: 2, attempts: 3 } });
+        await using _job = await client.cron('retried', schedule, work, { catchUp: true, retry: { attempts: 3 } });
+        await expect.poll(() => controls.status()).toMatchObject({ lastRun: { outcome: 'succeeded' } });
+        expect(work.mock.calls).toMatchObject([[{ fireTime: new Date(fireTimeMs), attempt: 2, checkpoint: 'half' }]]);
+      });
+
+      it('works off a backlog, and keeps the failed fire time until it is rerun', async () => {
+        returnToCapture(2 * DAY_MS);
+        const [controls, calls] = [client.job('owed'), [] as string[]];
+        const work = ({ fireTime, checkpoint = 'start' }: CronContext): unknown =>
+          calls.push(`day ${(fireTime.getTime() - fireTimeMs) / DAY_MS} from ${checkpoint}`);
+        await using _job = await client.cron('owed', schedule, work, { catchUp: 'all' });
+        await expect
+          .poll(() => controls.status())
+          .toMatchObject({
+            lastRun: { fireTimeMs: fireTimeMs + 2 * DAY_MS, outcome: 'succeeded' },
+            unresolved: [{ fireTimeMs, outcome: 'failed' }],
+          });
+        await controls.run();
+        expect(calls).toEqual(['day 1 from start', 'day 2 from start', 'day 0 from half']);
+      });
+    }
 
     it('knows the source, the base and the form of each synced key', async () => {
       const sync = (source: string, from: string = '', to: string = '') => {

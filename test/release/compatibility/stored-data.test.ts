@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { connect } from '@latchkey/sdk';
 import { ROOT } from '../../repo/rules/source-files.js';
 import { queryOnce } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
@@ -125,10 +126,27 @@ function checkStores(fixtures: Fixtures): void {
       });
     });
 
+  if (isAtLeast(fixtures, '0.7.0')) testTimedHolds(fixtures, () => cluster.url('n2'));
   if (isAtLeast(fixtures, '0.5.0')) testResumedJobs(fixtures, () => cluster.url('n2'));
 
   it('fails the comparison now that the data differs', async () => {
     await expect(expectReleasedAnswers('n1')).rejects.toThrow('to match object');
+  });
+}
+
+function testTimedHolds({ expected: { calls, token = '' } }: Fixtures, url: () => string): void {
+  it.each(['checkpoint', 'tail'])('resumes, extends and releases the timed hold in the %s', async (phase) => {
+    const recorded = calls.find(({ path }) => path === `/v1/locks/${phase}%2Ftimed%2Fa`) ?? expect.unreachable();
+    const [{ holdId, fencingToken }] = recorded.answer.body['holders'] as [{ holdId: string; fencingToken: number }];
+    await using client = await connect({ endpoints: [url()], token, sessionTtlMs: 60_000, requestTimeoutMs: 60_000 });
+    const timed = client.timedLock([`${phase}/timed/a`, `${phase}/timed/b`], { ttlMs: 60_000 });
+    const hold = await timed.resume(holdId);
+    expect(hold?.fencingToken).toBe(fencingToken);
+    await hold?.extend({ ttlMs: 90_000 });
+    expect(await client.lock(`${phase}/timed/b`).inspect()).toMatchObject({ holders: [{ ttlMs: 90_000 }] });
+    await hold?.release();
+    await using next = await timed.acquire({ waitMs: 0 });
+    expect(next.fencingToken).toBeGreaterThan(fencingToken);
   });
 }
 

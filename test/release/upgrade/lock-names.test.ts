@@ -1,10 +1,11 @@
 // Replicas of two versions exclude each other only if a template gives both the same name. 0.1.0 had no templates.
 import { expect, it } from 'vitest';
 import { compileName } from '../../../apps/sdk/src/nest/locks/name-template.js';
+import { VERSIONS } from '../releases.js';
 import { CALLS_HASH, lockNamesOf } from './lock-name-calls.js';
 import { readRecord } from './records.js';
 
-const recorded = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'].map((version) => {
+const recorded = VERSIONS.slice(1).map((version) => {
   const { callsHash, names } = readRecord<{ callsHash: string; names: (string | null)[] }>(
     `lock-names-${version}.json.gz`,
   );
@@ -13,8 +14,8 @@ const recorded = ['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'].map((version) => 
 });
 
 const calls = lockNamesOf(compileName).map(({ name: now, ...call }, at) => {
-  const [v2, v3, v4, v5, v6] = recorded.map((names) => names[at]);
-  return { ...call, v2, v3, v4, v5, v6, now };
+  const [v2, v3, v4, ...later] = recorded.map((names) => names[at]);
+  return { ...call, v2, v3, v4, later, now };
 });
 type Call = (typeof calls)[number];
 
@@ -26,7 +27,7 @@ function wasMissed({ template, parameters }: Call): boolean {
 }
 
 it.each<[string, (call: Call) => boolean, (call: Call) => boolean]>([
-  ['is that of 0.5.0 and 0.6.0', () => true, ({ now, v5, v6 }) => now === v5 && now === v6],
+  ['is that of 0.5.0 and every later release', () => true, ({ now, later }) => later.every((name) => name === now)],
   ['is that of 0.3.0 and 0.4.0 where they agree', ({ v3, v4 }) => v3 === v4, ({ now, v4 }) => now === v4],
   ['is that of 0.3.0 where 0.4.0 had none', ({ v4 }) => v4 === null, ({ now, v3 }) => now === v3],
   ['is that of 0.4.0 where 0.3.0 had none', ({ v3 }) => v3 === null, ({ now, v4 }) => now === v4],

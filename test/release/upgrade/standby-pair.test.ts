@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { PairProcess } from '../../e2e/standby/pair.js';
 import { narrowInGate } from '../../support/gate.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { Pooler } from '../../support/poolers.js';
 import { queryOnce } from '../../support/postgres.js';
 import { httpCall } from '../compatibility/http-call.js';
 import { clusterVersionOf, isAtLeast, isPrevious } from '../releases.js';
@@ -13,18 +14,27 @@ import { importReleasedSdk, RELEASES } from './released-build.js';
 
 const WITH_STANDBYS = RELEASES.filter((release) => isAtLeast(release, '0.6.0'));
 const SIGNALS = narrowInGate(['SIGTERM', 'SIGKILL', 'SIGSTOP'] as const, (signal) => signal !== 'SIGSTOP');
+const NEEDS = { tags: ['postgres', 'pgbouncer'] };
 const token = 'the-bootstrap-token-of-this-cluster';
 const PATIENT = { token, sessionTtlMs: 120_000, requestTimeoutMs: 120_000 };
 
 describe.each(narrowInGate(WITH_STANDBYS, isPrevious))('a pair with a process of $version', (release) => {
-  it.for(SIGNALS)('forwards and takes over in both directions, after %s', { tags: ['postgres'] }, async (signal) => {
+  const isSince07 = isAtLeast(release, '0.7.0');
+  // Behind a pooler, the two builds must read each other's heartbeats from sequences.
+  const routes = narrowInGate(isSince07 ? ['direct', 'pooled'] : ['direct'], (route) => route === 'direct');
+  const cases = routes.flatMap((route) => SIGNALS.map((signal) => [signal, route] as const));
+
+  it.for(cases)('forwards and takes over both ways (%s, %s)', NEEDS, async ([signal, route]) => {
     const database = await createManagedDatabase();
+    await using pooler = route === 'pooled' ? await Pooler.pgbouncer(database.url) : null;
     const settings = {
       LATCHKEY_BOOTSTRAP_TOKEN: token,
       LATCHKEY_MAX_CLUSTER_VERSION: String(clusterVersionOf(release)),
     };
     const start = (version: string): Promise<PairProcess> =>
-      PairProcess.start(database.url, settings, { entry: version === VERSION ? undefined : release.server });
+      PairProcess.start((pooler ?? database).url, settings, {
+        entry: version === VERSION ? undefined : release.server,
+      });
     const statusAt = async ({ url }: PairProcess) => (await httpCall(url, { path: '/v1/status' }, token)).body;
     const readOrigin = () =>
       queryOnce(database.url, 'SELECT store_id, tables, server, first_revision FROM latchkey.origin');
@@ -44,6 +54,7 @@ describe.each(narrowInGate(WITH_STANDBYS, isPrevious))('a pair with a process of
       await using old = await (await importReleasedSdk(release)).connect(options);
       await using current = await connect(options);
       const held = await old.lock('job').acquire();
+      const timed = isSince07 ? await old.timedLock('cart', { ttlMs: 600_000 }).acquire() : null;
       const { revision } = await current.kv.put('turn', from);
       const watch = current.kv.watch('turn', { fromRevision: revision + 1 });
 
@@ -56,6 +67,9 @@ describe.each(narrowInGate(WITH_STANDBYS, isPrevious))('a pair with a process of
       expect(await current.lock('job').inspect()).toMatchObject({ holders: [{ fencingToken: held.fencingToken }] });
       expect(await statusAt(standby)).toMatchObject({ version: to, historyId });
       await held.release();
+      const resumed = timed && (await current.timedLock('cart', { ttlMs: 600_000 }).resume(timed.id));
+      expect(resumed?.fencingToken).toBe(timed?.fencingToken);
+      await resumed?.release();
 
       await active.program.stop('SIGKILL');
       [active, standby] = [standby, await start(from)];

@@ -17,6 +17,7 @@ import {
   PHASES,
   readsOf,
   SHORT_TOKEN_TTL_MS,
+  takeTimedLocks,
   writePhase,
   type Clients,
   type Phase,
@@ -36,6 +37,7 @@ export type Files = Record<string, unknown>;
 export const START_TIMEOUT_MS = 120_000;
 /** More than the first segment of an embedded store holds. */
 const LARGE_VALUE = 'x'.repeat(300_000);
+const CHECKPOINT_INTERVAL_MS = 10_000;
 const MAX_ATTEMPTS = 5;
 
 class AbsorbedTailError extends Error {}
@@ -64,6 +66,7 @@ export async function captureData(
   nodes: readonly RunningNode[],
   compactedValue = LARGE_VALUE,
 ): Promise<Files> {
+  await alignCheckpoints(nodes);
   const endpoints = nodes.map((node) => node.url);
   const [url = ''] = endpoints;
   const token = String((await httpCall(url, { method: 'POST', path: '/v1/auth/enable' })).body['token']);
@@ -80,7 +83,7 @@ export async function captureData(
       endpoints.map(async (at) => Number((await httpCall(at, { path: '/v1/status' }, token)).body['checkpointIndex'])),
     );
   const tailStart = Number((await http('GET', '/v1/status'))['appliedIndex']);
-  // The nodes save in turn. Right after one of them, the tail has the most time before the next checkpoint.
+  // Right after a checkpoint, the tail has the most time before the next one.
   await waitFor(
     'checkpoints',
     async () => Math.min(...(await checkpointIndexes())) >= tailStart || null,
@@ -114,12 +117,22 @@ export async function captureData(
   return { ...files, 'jobs.json': jobs, 'expected.json': { revision, stateHash, token, calls } };
 }
 
+/** Nodes save in turn, which leaves the tail a third of the interval. After a freeze, all of their timers fire together. */
+async function alignCheckpoints(nodes: readonly RunningNode[]): Promise<void> {
+  for (const { pid } of nodes) process.kill(pid, 'SIGSTOP');
+  await pause(CHECKPOINT_INTERVAL_MS);
+  for (const { pid } of nodes) process.kill(pid, 'SIGCONT');
+  for (const { id, url } of nodes)
+    await waitFor(id, async () => (await fetch(`${url}/v1/kv?prefix=`)).ok || null, START_TIMEOUT_MS);
+}
+
 async function writeAll(phase: Phase, clients: Clients): Promise<HttpCall[]> {
   const reads = await writePhase(phase, clients);
   // Together, because the tail must fit between two checkpoints.
   const [fleetReads] = await Promise.all([
     writeFleet(phase, clients),
     writePlans(phase, clients),
+    takeTimedLocks(phase, clients),
     writeSharedEntries(phase, clients),
   ]);
   return [...reads, ...fleetReads];

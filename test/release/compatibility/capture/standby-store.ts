@@ -1,6 +1,7 @@
-// What 0.6 has added to the stored data: a pair's roster and origin, the records of job controls, and the sources of syncs.
+// A pair's roster, origin and heartbeats, the records of job controls and options, and the sources of syncs.
 import { execFile } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type * as Sdk from '@latchkey/sdk';
@@ -8,6 +9,7 @@ import pg from 'pg';
 import { freePorts } from '../../../support/launcher/free-ports.js';
 import { launchNode } from '../../../support/launcher/nodes.js';
 import type { Program } from '../../../support/launcher/program.js';
+import { Pooler } from '../../../support/poolers.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { copyStore, isReady, START_TIMEOUT_MS, type Files, type RunningNode } from './capture-data.js';
 import { dailySoon, type RecordedJobs } from './job-workload.js';
@@ -29,7 +31,7 @@ const FOLDERS = {
 const WHO = { author: 'ada', comment: 'incident 7' };
 const OPTIONS = { catchUp: true, logger: { warn: () => undefined, error: () => undefined } };
 
-/** Runs two processes with `LATCHKEY_STANDBY` in a new database on the Postgres of a node, and dumps it while both are listed. */
+/** Runs two processes with `LATCHKEY_STANDBY` in a new database on the Postgres of a node, and dumps it while both are listed. The standby is behind a pooler. */
 export async function captureStandbyStore(
   release: string,
   sdk: typeof Sdk,
@@ -42,16 +44,18 @@ export async function captureStandbyStore(
   await admin.end();
   url.pathname = '/pair';
   const programs: Program[] = [];
-  const start = async (): Promise<string> => {
+  const folder = mkdtempSync(join(tmpdir(), 'latchkey-capture-'));
+  await using pooler = await Pooler.pgbouncer(url.href, { folder });
+  const start = async (database: string): Promise<string> => {
     const [port] = await freePorts(1);
-    const settings = { LATCHKEY_STANDBY: 'true', LATCHKEY_DATABASE_URL: url.href, LATCHKEY_CLIENT_PORT: String(port) };
+    const settings = { LATCHKEY_STANDBY: 'true', LATCHKEY_DATABASE_URL: database, LATCHKEY_CLIENT_PORT: String(port) };
     const entry = join(release, 'dist/server/bundle/main.js');
     programs.push(launchNode({ ...settings, XDG_STATE_HOME: node.directory }, { entry }));
     await waitFor('a process', async () => (await isReady(`http://127.0.0.1:${port}`)) || null, START_TIMEOUT_MS);
     return `http://127.0.0.1:${port}`;
   };
   try {
-    const [active, standby] = [await start(), await start()];
+    const [active, standby] = [await start(url.href), await start(pooler.url)];
     await using client = await sdk.connect({ endpoints: [standby], sessionTtlMs: 600_000, clientName: 'jobs' });
     await writeSources(client, join(node.directory, 'sources'), (...words) =>
       promisify(execFile)(process.execPath, [
@@ -61,10 +65,12 @@ export async function captureStandbyStore(
         ...words,
       ]),
     );
-    const jobs = await writeControls(client);
+    const jobs = dailySoon();
+    await Promise.all([writeControls(client, jobs), writeOptions(client, jobs)]);
     const { fencingToken } = await client.lock('held').acquire();
     const histories: Record<string, readonly Sdk.JobEvent[]> = {};
-    for (const name of ['resumed', 'requested', 'paused']) histories[name] = await client.job(name).history();
+    for (const name of ['resumed', 'requested', 'paused', 'retried', 'owed', 'frequent'])
+      histories[name] = await client.job(name).history();
     using live = await client.layers(['base', 'shop']).live<RecordedPair['settings']>('');
     const expected = {
       ...jobs,
@@ -77,6 +83,7 @@ export async function captureStandbyStore(
     return { ...copyStore('n1', { databaseUrl: url.href }), 'pair.json': expected satisfies RecordedPair };
   } finally {
     await Promise.all(programs.map((program) => program.stop('SIGKILL')));
+    rmSync(folder, { recursive: true });
   }
 }
 
@@ -101,8 +108,7 @@ async function writeSources(
 }
 
 /** `resumed` and `requested` end with a run that was stopped after a checkpoint, and `paused` with a failure and a pause. */
-async function writeControls(client: Sdk.Latchkey): Promise<RecordedJobs> {
-  const { schedule, fireTimeMs } = dailySoon();
+async function writeControls(client: Sdk.Latchkey, { schedule, fireTimeMs }: RecordedJobs): Promise<void> {
   const done = new Set<string>();
   const works: Record<string, (context: Sdk.CronContext) => Promise<void>> = {
     resumed: (context) => saveAndWait('resumed', context),
@@ -129,5 +135,20 @@ async function writeControls(client: Sdk.Latchkey): Promise<RecordedJobs> {
   waiting.abort();
   await Promise.allSettled([request]);
   await Promise.all(jobs.map((job) => job.stop()));
-  return { schedule, fireTimeMs };
+}
+
+/** `retried` waits an hour for its second attempt, `owed` has a failed fire time, and `frequent` has a compact history. */
+async function writeOptions(client: Sdk.Latchkey, { schedule }: RecordedJobs): Promise<void> {
+  const fail = async ({ save }: Sdk.CronContext): Promise<void> => {
+    await save('half');
+    throw new Error('failed on purpose');
+  };
+  const jobs = await Promise.all([
+    client.cron('retried', schedule, fail, { ...OPTIONS, retry: { attempts: 3, backoffMs: 3_600_000 } }),
+    client.cron('owed', schedule, fail, { ...OPTIONS, catchUp: 'all' }),
+    client.cron('frequent', '@every 1s', () => undefined, { ...OPTIONS, compactHistory: true }),
+  ]);
+  for (const name of ['retried', 'owed'])
+    await waitFor(name, async () => (await client.job(name).status())?.lastRun?.endedAtMs, 60_000);
+  await Promise.all(jobs.map((job) => job.stop()));
 }

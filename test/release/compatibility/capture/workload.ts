@@ -110,6 +110,14 @@ async function takeLocks(phase: Phase, { holder, waiter, http }: Clients): Promi
   await http('DELETE', path);
 }
 
+/** Leaves a timed hold whose TTL was changed, and in the history one that expired and one that was released. */
+export async function takeTimedLocks(phase: Phase, { holder }: Clients): Promise<void> {
+  const timed = holder.timedLock([`${phase}/timed/a`, `${phase}/timed/b`], { ttlMs: LEASE_TTL_MS / 2 });
+  await (await timed.acquire()).release();
+  await holder.timedLock(`${phase}/timed/a`, { ttlMs: 500 }).acquire();
+  await (await timed.acquire({ owner: 'cart 7' })).extend({ ttlMs: LEASE_TTL_MS });
+}
+
 async function grantAccess(phase: Phase, { http }: Clients): Promise<HttpCall[]> {
   const grants = [{ permission: 'read', resource: 'config', name: phase }];
   await http('POST', '/v1/auth/roles', { name: phase, grants });
@@ -167,6 +175,8 @@ export function readsOf(
       `/v1/locks/${phase}`,
       `/v1/locks/${phase}/history`,
       `/v1/locks/${phase}%2Fended/history`,
+      `/v1/locks/${phase}%2Ftimed%2Fa`,
+      `/v1/locks/${phase}%2Ftimed%2Fa/history`,
     ]),
     '/v1/leases',
     ...leases.map((id) => `/v1/leases/${id}`),
