@@ -6,6 +6,7 @@ import { FENCING_MUTANTS } from './fencing-mutants.mjs';
 import { SDK_MUTANTS } from './sdk-mutants.mjs';
 import { SHUTDOWN_MUTANTS } from './shutdown-mutants.mjs';
 import { TIMED_MUTANTS } from './timed-mutants.mjs';
+import { FRESHNESS_MUTANTS } from './freshness-mutants.mjs';
 import { JOB_MUTANTS } from './job-mutants.mjs';
 import { SERVER_MUTANTS } from './server-mutants.mjs';
 import { POOLER_MUTANTS } from './pooler-mutants.mjs';
@@ -29,6 +30,7 @@ export const MUTANTS = [
   ...SHUTDOWN_MUTANTS,
   ...JOB_MUTANTS,
   ...CRON_MUTANTS,
+  ...FRESHNESS_MUTANTS,
   ...SERVER_MUTANTS,
   ...CLAIM_MUTANTS,
   ...STANDBY_MUTANTS,

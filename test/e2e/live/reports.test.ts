@@ -38,8 +38,8 @@ describe('the report of a live object', () => {
       const sent = sentBy(client);
       const revision = await fleet.set(5, 'limits-old');
       await fleet.pass(30_000);
-      // The client's probe of a quiet connection.
-      expect(sent().filter((op) => op !== 'status')).toEqual([]);
+      // The client's probe of a quiet connection, and its proofs of freshness.
+      expect(sent().filter((op) => op !== 'status')).toEqual(Array(10).fill('leaseInfo'));
       await fleet.finish(live.sync(revision));
       await fleet.set(1);
       expect(sent().filter((op) => op === 'configReport')).toHaveLength(1);

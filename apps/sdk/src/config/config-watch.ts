@@ -84,8 +84,10 @@ export const watchConfig = <Value>(parts: ConfigWatchParts): WatchStream<ConfigC
 /** The source behind `watchConfig`, for a caller that handles each batch of changes as a whole. */
 export const configSource = <Value>(
   parts: ConfigWatchParts,
-): WatchSource<ConfigPart<Value>, ConfigChange<Value>> & { readonly historyEpoch: number } =>
-  new ConfigSource<Value>(parts);
+): WatchSource<ConfigPart<Value>, ConfigChange<Value>> & {
+  readonly historyEpoch: number;
+  readonly isAtRest: boolean;
+} => new ConfigSource<Value>(parts);
 
 class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange<Value>> {
   readonly #range: WireRange;
@@ -102,6 +104,10 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
   /** The history epoch of the batch that was pulled last. */
   get historyEpoch(): number {
     return this.#historyEpoch;
+  }
+
+  get isAtRest(): boolean {
+    return this.#subscription.isAtRest;
   }
 
   opened(): Promise<void> {

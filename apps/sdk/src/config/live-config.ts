@@ -7,7 +7,8 @@ import { checked, KEY_PART, oneOf } from '../option-checks.js';
 import { warnOnce } from '../option-warnings.js';
 import { listenForAbort, stopListening } from '../shared-signal.js';
 import { CandidateViews } from './live/candidate-views.js';
-import { contentOf, type ConfigFeed, type FeedState } from './live/config-feed.js';
+import { contentOf, isLater, type ConfigFeed, type FeedState } from './live/config-feed.js';
+import { Freshness } from './live/freshness.js';
 import type { Hooks } from './live/hooks.js';
 import type { LastKnownGoodFile } from './live/last-known-good.js';
 import type { LiveConfigParts } from './live/live-options.js';
@@ -21,8 +22,9 @@ import type { ReaderReport } from './readers/reader.js';
 export type LiveStart<Value extends object> = {
   /** The first value, which has been validated and applied. */
   readonly first: FeedState & { readonly value: Value };
-  /** The age of a value from the last-known-good file; null for a value from the cluster. */
-  readonly ageMs: number | null;
+  readonly isFromFile: boolean;
+  /** When the first value was known to be current, in the time of `ClusterContact`. */
+  readonly provenAtMs: number;
   readonly isClusterUp: boolean;
   readonly source: LiveSource;
   readonly hooks: Hooks<Value>;
@@ -32,6 +34,8 @@ export type LiveStart<Value extends object> = {
 type LiveEvents<Value> = { change: { readonly value: Value; readonly revision: number }; error: unknown };
 
 const EVENT_NAME = oneOf<keyof LiveEvents<object>>({ change: true, error: true });
+/** How long a stale object waits for a proof before it shows a value, so that the application does not take a new one for old. */
+const PROOF_WAIT_MS = 1_000;
 const REVISION = { wanted: 'a number', fits: Number.isFinite };
 
 /** Reported as `error` when a `change` listener throws or rejects. The value was accepted. `cause` is what it threw. */
@@ -55,7 +59,14 @@ export class LiveConfig<Value extends object> implements Disposable {
   readonly #views: CandidateViews<Value>;
   readonly #standing: ReaderStanding;
   readonly #registration: Registration | null;
+  readonly #freshness: Freshness;
+  readonly #stopProving: () => void;
   #feed: ConfigFeed;
+  #isFeedOpen: boolean;
+  #lastFed: FeedState;
+  /** How many states of the feed are neither in use nor rejected yet. */
+  #unsettledCount = 0;
+  /** While the stored settings are not in use, the last proof from before that. */
   #staleSinceMs: number | null;
   #closed = false;
 
@@ -65,12 +76,16 @@ export class LiveConfig<Value extends object> implements Disposable {
     opened: () => void,
   ) {
     const { options, readers, sleeps, watches } = parts;
-    const { first, ageMs, source, hooks } = start;
+    const { first, isFromFile, provenAtMs, source, hooks } = start;
     this.#label = `${parts.namespaces.join()}/${parts.path}`;
     hooks.started();
     this.#source = source;
     this.#feed = start.feed;
-    this.#staleSinceMs = ageMs === null ? null : watches.clock.nowMs() - ageMs;
+    this.#isFeedOpen = !isFromFile;
+    this.#lastFed = first;
+    this.#staleSinceMs = isFromFile ? provenAtMs : null;
+    const isAtRest = (): boolean => this.#feed.isAtRest && this.#unsettledCount === 0;
+    this.#freshness = new Freshness({ contact: watches.contact, source, isAtRest }, first, provenAtMs);
     this.#standing = new ReaderStanding({ judged: first, content: contentOf(first), accepted: first, reason: null });
     const value = (this.#value = this.#createValue(start));
     const candidateFailed = (error: unknown): void => this.#candidateFailed(error);
@@ -78,6 +93,7 @@ export class LiveConfig<Value extends object> implements Disposable {
     const reader = { report: () => this.#report(), participant: this.#views, close: this.#onAbort };
     this.#registration = options.report === false ? null : readers.add(reader, this.#label);
     this.#published = { namespaces: parts.namespaces, path: parts.path, staleMs: () => this.staleMs };
+    this.#stopProving = watches.contact.follow(() => void (this.#isFeedOpen && this.#freshness.renew()));
     CONFIG_LIVE.start(this.#published);
     listenForAbort(options.signal, this.#onAbort);
     if (options.signal?.aborted === true) this.close();
@@ -99,13 +115,13 @@ export class LiveConfig<Value extends object> implements Disposable {
   }
 
   /**
-   * 0 while `value` follows the cluster. Otherwise the time since it stopped: the client lost its node or that node its leader, an
-   * update was invalid, or the last-known-good file was written.
+   * 0 while `value` follows the cluster, which has confirmed it within the last 5 s. Otherwise the time since the last confirmation:
+   * after an outage, a pause of this process, an invalid update, or a start from the last-known-good file.
    */
   get staleMs(): number {
-    const { clock, cutOffSinceMs } = this.parts.watches;
-    const sinceMs = Math.min(this.#staleSinceMs ?? Infinity, cutOffSinceMs ?? Infinity);
-    return sinceMs === Infinity ? 0 : Math.max(1, Math.round(clock.nowMs() - sinceMs));
+    if (this.#staleSinceMs === null && this.#freshness.isFresh) return 0;
+    const sinceMs = this.#staleSinceMs ?? this.#freshness.provenAtMs;
+    return Math.max(1, Math.ceil(this.parts.watches.contact.nowMs() - sinceMs));
   }
 
   /** The namespace that a setting came from; null if there is no such setting. `key` is relative to the path: `http/rate`. */
@@ -141,13 +157,15 @@ export class LiveConfig<Value extends object> implements Disposable {
       this.#views.stored(await views([]), false);
     }
     await this.#views.settled();
+    if (!this.#freshness.isFresh && this.#isFeedOpen) await this.#awaitProof();
   }
 
   /** Stops following, and calls no more hooks or listeners. A canary's `value` returns to the stored settings. */
   close(): void {
     if (!this.#closed) CONFIG_LIVE.end(this.#published);
     this.#closed = true;
-    this.#staleSinceMs ??= this.parts.watches.clock.nowMs();
+    this.#staleSinceMs ??= this.#freshness.provenAtMs;
+    this.#stopProving();
     stopListening(this.parts.options.signal, this.#onAbort);
     this.#feed.stop();
     this.#value.close();
@@ -159,27 +177,31 @@ export class LiveConfig<Value extends object> implements Disposable {
     this.close();
   }
 
-  #createValue({ first, ageMs, hooks, file }: LiveStart<Value>): LiveValue<Value> {
+  #createValue({ first, isFromFile, hooks, file }: LiveStart<Value>): LiveValue<Value> {
     return new LiveValue(
       {
         hooks,
         sleeps: this.parts.sleeps,
-        changed: ({ value, revision, candidates }) => {
-          if (candidates.length === 0) this.#staleSinceMs = null;
+        changed: (current) => {
+          const { value, revision, candidates } = current;
+          // A return to the last good value, as after a roll-out, makes it no fresher.
+          if (candidates.length === 0 && this.#standing.isBefore(current)) {
+            this.#staleSinceMs = null;
+            if (!isLater(this.#lastFed, current)) this.#freshness.reached(this.#lastFed);
+          }
           this.#events.emit('change', { value, revision });
         },
-        accepted: (stored) => void file?.save(stored),
+        accepted: (stored) => void file?.save(stored, this.staleMs),
         failed: (error) => this.#failed(error),
         candidateFailed: (error) => this.#candidateFailed(error),
         settled: (standing) => {
           this.#standing.update(standing);
-          this.#staleSinceMs =
-            standing.reason === null ? null : (this.#staleSinceMs ?? this.parts.watches.clock.nowMs());
+          this.#staleSinceMs = standing.reason === null ? null : (this.#staleSinceMs ?? this.#freshness.provenAtMs);
           this.#registration?.update();
         },
       },
       first,
-      ageMs === null,
+      !isFromFile,
     );
   }
 
@@ -189,6 +211,7 @@ export class LiveConfig<Value extends object> implements Disposable {
   async #start(isClusterUp: boolean, opened: () => void): Promise<void> {
     const attempted = isClusterUp ? this.#registration?.attempted : undefined;
     await (attempted && this.parts.sleeps.outlasts(attempted, REGISTRATION_WAIT_MS));
+    if (!this.#freshness.isFresh && this.#isFeedOpen) await this.#awaitProof();
     opened();
     this.#views.opened();
     await this.#follow();
@@ -204,6 +227,7 @@ export class LiveConfig<Value extends object> implements Disposable {
       } catch (error) {
         if (hasCode(error, 'CLIENT_CLOSED')) return this.close();
         this.#feed.stop();
+        this.#isFeedOpen = false;
         // The caller of `live` has not had the chance to listen to an error that comes at once.
         await new Promise<void>((resolve) => this.parts.watches.clock.setTimer(0, resolve));
         this.#failed(error);
@@ -224,10 +248,26 @@ export class LiveConfig<Value extends object> implements Disposable {
    * changes nothing, or that a read has overtaken.
    */
   async #take(state: FeedState, isWrite: boolean): Promise<void> {
+    this.#isFeedOpen = true;
+    if (!this.#freshness.isFresh) await this.#awaitProof();
+    this.#lastFed = state;
     this.#views.stored(state, isWrite);
+    void this.#countWhenSettled(state);
     await this.#value.idle;
     this.#standing.written(state);
     this.#registration?.update();
+  }
+
+  /** A canary reads the settings again before it uses them, which must not hold up the feed. */
+  async #countWhenSettled(state: FeedState): Promise<void> {
+    this.#unsettledCount += 1;
+    await this.#views.settled();
+    this.#unsettledCount -= 1;
+    this.#freshness.reached(state);
+  }
+
+  async #awaitProof(): Promise<void> {
+    if (!this.#closed) await this.parts.sleeps.outlasts(this.#freshness.renew(), PROOF_WAIT_MS);
   }
 
   #report(): ReaderReport {
@@ -242,7 +282,7 @@ export class LiveConfig<Value extends object> implements Disposable {
   }
 
   #failed(error: unknown): void {
-    this.#staleSinceMs ??= this.parts.watches.clock.nowMs();
+    this.#staleSinceMs ??= this.#freshness.provenAtMs;
     this.#emitError(error, 'LATCHKEY_STALE_CONFIG', 'keeps its last good value');
   }
 

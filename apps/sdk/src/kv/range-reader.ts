@@ -13,23 +13,31 @@ const MAX_SNAPSHOT_TRIES = 5;
 
 export type Snapshot = { readonly revision: number; readonly records: readonly WireRecord[] };
 type PageOptions = { readonly revision?: number; readonly keysOnly?: boolean; readonly consistency?: Consistency };
+export type SnapshotOptions = Pick<PageOptions, 'keysOnly'>;
 
 /** Everything in a range as of one revision, read page by page. */
-export function readSnapshot(requests: RequestPort, range: WireRange): Promise<Snapshot> {
-  return despiteCompaction(() => readPages(requests, range));
+export function readSnapshot(
+  requests: RequestPort,
+  range: WireRange,
+  options: SnapshotOptions = {},
+): Promise<Snapshot> {
+  return despiteCompaction(() => readPages(requests, range, options));
 }
 
 /** Several ranges as of one revision. */
 export function readSnapshots(
   requests: RequestPort,
   [first, ...others]: readonly WireRange[],
+  options: SnapshotOptions = {},
 ): Promise<readonly Snapshot[]> {
   return despiteCompaction(async () => {
     if (first === undefined) return [];
-    const snapshot = await readPages(requests, first);
+    const snapshot = await readPages(requests, first, options);
     return [
       snapshot,
-      ...(await Promise.all(others.map((range) => readPages(requests, range, { revision: snapshot.revision })))),
+      ...(await Promise.all(
+        others.map((range) => readPages(requests, range, { ...options, revision: snapshot.revision })),
+      )),
     ];
   });
 }

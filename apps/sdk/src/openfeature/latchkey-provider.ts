@@ -48,7 +48,7 @@ export class LatchkeyProvider implements Provider {
   readonly #liveOptions: Omit<LatchkeyProviderOptions, 'namespace'>;
   readonly #storage = new FlagStorage();
   readonly #evaluator = new FlagdCore(this.#storage);
-  #hasFlags = false;
+  #live: LiveConfig<Flags> | null = null;
   #run = new AbortController();
   #timer: NodeJS.Timeout | undefined;
   /** Why the flags are stale, as last reported; null if they are not. */
@@ -82,7 +82,7 @@ export class LatchkeyProvider implements Provider {
     context: EvaluationContext,
     logger?: Logger,
   ): Promise<ResolutionDetails<boolean>> {
-    return this.#hasFlags
+    return this.#canEvaluate()
       ? this.#evaluator.resolveBooleanEvaluation(key, defaultValue, context, logger)
       : notReady(defaultValue);
   }
@@ -93,7 +93,7 @@ export class LatchkeyProvider implements Provider {
     context: EvaluationContext,
     logger?: Logger,
   ): Promise<ResolutionDetails<string>> {
-    return this.#hasFlags
+    return this.#canEvaluate()
       ? this.#evaluator.resolveStringEvaluation(key, defaultValue, context, logger)
       : notReady(defaultValue);
   }
@@ -104,7 +104,7 @@ export class LatchkeyProvider implements Provider {
     context: EvaluationContext,
     logger?: Logger,
   ): Promise<ResolutionDetails<number>> {
-    return this.#hasFlags
+    return this.#canEvaluate()
       ? this.#evaluator.resolveNumberEvaluation(key, defaultValue, context, logger)
       : notReady(defaultValue);
   }
@@ -115,9 +115,15 @@ export class LatchkeyProvider implements Provider {
     context: EvaluationContext,
     logger?: Logger,
   ): Promise<ResolutionDetails<Value>> {
-    return this.#hasFlags
+    return this.#canEvaluate()
       ? this.#evaluator.resolveObjectEvaluation(key, defaultValue, context, logger)
       : notReady(defaultValue);
+  }
+
+  /** Also updates the status, because the first evaluation after a pause of the process may come before any timer. */
+  #canEvaluate(): boolean {
+    if (this.#live !== null) this.#reportStaleness(this.#live);
+    return this.#live !== null;
   }
 
   async #start(signal: AbortSignal): Promise<void> {
@@ -156,7 +162,7 @@ export class LatchkeyProvider implements Provider {
     });
     live.on('error', (error) => this.#reportStaleness(live, error instanceof Error ? error.message : String(error)));
     this.#storage.replace(live.value);
-    this.#hasFlags = true;
+    this.#live = live;
     this.#timer = inBackground(() => setInterval(() => this.#reportStaleness(live), STALENESS_CHECK_MS).unref());
   }
 
@@ -172,7 +178,7 @@ export class LatchkeyProvider implements Provider {
   #stop(): void {
     this.#run.abort();
     clearTimeout(this.#timer);
-    this.#hasFlags = false;
+    this.#live = null;
     this.#staleMessage = null;
   }
 }

@@ -44,6 +44,7 @@ export class Subscription {
   /** The next revision to deliver. Null for a watch from "now", until a node has said which revision that is. */
   #nextRevision: number | null;
   #created = false;
+  #isServed = false;
   #resumed = false;
   #paused = false;
   #readers: Reader[] = [];
@@ -63,6 +64,11 @@ export class Subscription {
 
   get wantsEvents(): boolean {
     return !this.#ended && !this.#paused;
+  }
+
+  /** Whether the reader waits for the next event of a watch that a node has accepted. */
+  get isAtRest(): boolean {
+    return this.#isServed && this.#readers.length > 0;
   }
 
   /** Everything up to here has been received; null before a node has said where "now" is. */
@@ -101,7 +107,7 @@ export class Subscription {
     if (!this.wantsEvents) return;
     switch (message.type) {
       case 'created':
-        this.#created = true;
+        this.#created = this.#isServed = true;
         this.#nextRevision ??= message.revision + 1;
         this.#tellOpened();
         return;
@@ -122,6 +128,7 @@ export class Subscription {
   /** Call when a node refuses the watch, or stops serving it. */
   refused(error: LatchkeyError): void {
     if (this.#ended) return;
+    this.#isServed = false;
     const delayMs = throttleDelayMs(error);
     if (delayMs !== null) return this.host.openLater(this, delayMs);
     // A node that we have just moved to may be behind what we have seen already.
@@ -175,6 +182,7 @@ export class Subscription {
   #pauseIfFull(): void {
     if (this.#buffer.size < WATCH_BUFFER_HIGH) return;
     this.#paused = true;
+    this.#isServed = false;
     this.host.shut(this);
   }
 

@@ -2,6 +2,7 @@ import { MAX_WATCHES_PER_CONNECTION, type WatchFrame, type WireRange } from '@la
 import { ClientClosedError, hasCode, LatchkeyError } from '../errors/latchkey-error.js';
 import type { Clock } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
+import { ClusterContact } from './cluster-contact.js';
 import { HistoryGuard, historyChangedError } from './history-guard.js';
 import type { SubscriptionOptions } from './subscription.js';
 import { Subscription } from './subscription.js';
@@ -17,6 +18,7 @@ export const TOO_MANY_WATCHES_PAUSE_MS = 1_000;
  */
 export class WatchHub {
   readonly history: HistoryGuard;
+  readonly contact: ClusterContact;
   /**
    * All subscriptions. One with a slow reader is closed on the node, but still counts here, so that there is room to
    * reopen it.
@@ -30,13 +32,13 @@ export class WatchHub {
   #connected = false;
   #closed = false;
   #refusal: LatchkeyError | null = null;
-  #cutOffSinceMs: number | null = null;
 
   constructor(
     private readonly requests: RequestPort,
     readonly clock: Clock,
     historyChanged: (reason: string) => void = () => undefined,
   ) {
+    this.contact = new ClusterContact(requests, clock);
     this.history = new HistoryGuard(requests, clock, (reason) => {
       for (const each of this.#subscriptions) if (each.receivedThrough !== null) each.end(historyChangedError());
       historyChanged(reason);
@@ -47,13 +49,8 @@ export class WatchHub {
     return this.#open.size;
   }
 
-  /** Since when the client has had no node with a leader, so that no change can have arrived. Null while it has one. */
-  get cutOffSinceMs(): number | null {
-    return this.#cutOffSinceMs;
-  }
-
   leaderKnown(isKnown: boolean): void {
-    this.#cutOffSinceMs = isKnown ? null : (this.#cutOffSinceMs ?? this.clock.nowMs());
+    this.contact.leaderKnown(isKnown);
   }
 
   /** How many more watches can be opened. */
@@ -131,6 +128,7 @@ export class WatchHub {
 
   close(): void {
     this.#closed = true;
+    this.contact.close();
     for (const subscription of this.#subscriptions) subscription.end(null);
   }
 

@@ -2,7 +2,7 @@ import { keysAbove, layersView, type LayersViewKind } from '@latchkey/config/rul
 import type { WireRange, WireRecord } from '@latchkey/contracts';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { prefixEnd } from '../../kv/key-range.js';
-import { readSnapshots, type Snapshot } from '../../kv/range-reader.js';
+import { readSnapshots, type Snapshot, type SnapshotOptions } from '../../kv/range-reader.js';
 import type { Subscription } from '../../watch/subscription.js';
 import { configEntry, type ConfigEntry } from '../config-entry.js';
 import type { ConfigFeed, ConfigState, FeedParts, FeedState } from '../live/config-feed.js';
@@ -15,7 +15,7 @@ const startOf = (range: WireRange): string =>
   'key' in range ? range.key : 'prefix' in range ? range.prefix : range.from;
 
 /** Tells whether a whole key counts for the view. A setting above the range may replace or hold those in it. */
-function keyFilter({ rangeOf, includes }: FeedParts): (fullKey: string) => boolean {
+export function keyFilter({ rangeOf, includes }: FeedParts): (fullKey: string) => boolean {
   const above = keysAbove(startOf(rangeOf('')));
   return (fullKey) => {
     const key = fullKey.slice(`config/${namespaceIn(fullKey)}/`.length);
@@ -29,6 +29,7 @@ const namespaceIn = (fullKey: string): string => fullKey.split('/', 2)[1] ?? '';
 export async function readLayerRecords(
   { requests, rangeOf }: FeedParts,
   namespaces: readonly string[],
+  options?: SnapshotOptions,
 ): Promise<Snapshot> {
   const above = keysAbove(startOf(rangeOf('')));
   const snapshots = await readSnapshots(
@@ -37,6 +38,7 @@ export async function readLayerRecords(
       rangeOf(`config/${namespace}/`),
       ...above.map((key) => ({ key: `config/${namespace}/${key}` })),
     ]),
+    options,
   );
   return { revision: snapshots[0]?.revision ?? 0, records: snapshots.flatMap((snapshot) => snapshot.records) };
 }
@@ -66,9 +68,10 @@ export async function readLayers<Value>(
   parts: FeedParts,
   namespaces: readonly string[],
   kind: LayersViewKind,
-): Promise<ConfigState<LayeredEntry<Value>>> {
+): Promise<ConfigState<LayeredEntry<Value>> & { readonly keyCount: number }> {
   const { revision, records } = await readLayerRecords(parts, namespaces);
-  return { revision, settings: await layersOf<Value>(parts, records, { namespaces, kind }) };
+  const keyCount = records.map(({ key }) => key).filter(keyFilter(parts)).length;
+  return { revision, keyCount, settings: await layersOf<Value>(parts, records, { namespaces, kind }) };
 }
 
 /**
@@ -95,6 +98,10 @@ export class LayersFeed<Value = unknown> implements ConfigFeed<LayeredEntry<Valu
     private readonly namespaces: readonly string[],
     private readonly kind: LayersViewKind,
   ) {}
+
+  get isAtRest(): boolean {
+    return this.#subscriptions.length > 0 && this.#subscriptions.every(({ isAtRest }) => isAtRest);
+  }
 
   async next(): Promise<FeedState<LayeredEntry<Value>> | null> {
     if (this.#read === null) return this.#readAgain();

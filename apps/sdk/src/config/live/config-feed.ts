@@ -1,5 +1,5 @@
 import type { WireRange, WireRecord } from '@latchkey/contracts';
-import { readSnapshot, type Snapshot } from '../../kv/range-reader.js';
+import { readSnapshot, type Snapshot, type SnapshotOptions } from '../../kv/range-reader.js';
 import type { RequestPort } from '../../requests/request-port.js';
 import type { WatchHub } from '../../watch/watch-hub.js';
 import { configEntry } from '../config-entry.js';
@@ -26,6 +26,8 @@ export type FeedState<Setting = SourcedSetting> = ConfigState<Setting> &
   Position & {
     /** Whether the only writes since the previous state were to settings that a later layer overrides. */
     readonly isOverridden?: boolean;
+    /** How many stored keys a feed has made the state from. */
+    readonly keyCount?: number;
   };
 
 export const isLater = (one: Position, other: Position): boolean =>
@@ -44,6 +46,8 @@ export interface ConfigFeed<Setting = SourcedSetting> {
   /** First the present state, then one after every write. Null after `stop`. A feed that has thrown is not used again. */
   next(): Promise<FeedState<Setting> | null>;
   stop(): void;
+  /** Whether `next` waits for nothing but a write. */
+  readonly isAtRest: boolean;
 }
 
 export type FeedParts = RevealOptions & {
@@ -55,8 +59,11 @@ export type FeedParts = RevealOptions & {
   readonly includes: (key: string) => boolean;
 };
 
-export const readNamespaceRecords = ({ requests, rangeOf }: FeedParts, namespace: string): Promise<Snapshot> =>
-  readSnapshot(requests, rangeOf(`config/${namespace}/`));
+export const readNamespaceRecords = (
+  { requests, rangeOf }: FeedParts,
+  namespace: string,
+  options?: SnapshotOptions,
+): Promise<Snapshot> => readSnapshot(requests, rangeOf(`config/${namespace}/`), options);
 
 /** The settings that the state includes, out of records of one namespace. */
 export async function settingsOf(
@@ -82,6 +89,10 @@ export class NamespaceFeed implements ConfigFeed {
     private readonly parts: FeedParts,
     private readonly namespace: string,
   ) {}
+
+  get isAtRest(): boolean {
+    return this.#changes?.isAtRest === true;
+  }
 
   async next(): Promise<FeedState | null> {
     const source = this.#changes;
@@ -136,6 +147,6 @@ export class NamespaceFeed implements ConfigFeed {
   }
 
   #state(revision: number, historyEpoch: number): FeedState {
-    return { revision, historyEpoch, settings: [...this.#values.values()] };
+    return { revision, historyEpoch, settings: [...this.#values.values()], keyCount: this.#values.size };
   }
 }

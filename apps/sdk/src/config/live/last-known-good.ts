@@ -10,7 +10,7 @@ const FORMAT = 1;
 
 /** Keeps the last valid state on disk. Trouble with the file is a warning: the service can run without it. */
 export class LastKnownGoodFile {
-  #pending: ConfigState | null = null;
+  #pending: (ConfigState & { readonly savedAt: string }) | null = null;
   #writing: Promise<void> = Promise.resolve();
 
   /** @param scope identifies the settings, so that the file of other settings is not taken for them */
@@ -48,10 +48,14 @@ export class LastKnownGoodFile {
     }
   }
 
-  /** Resolves when this state, or a later one, is on disk. Never rejects. */
-  save({ revision, settings }: ConfigState): Promise<void> {
+  /** Resolves when this state, or a later one, is on disk. Never rejects. A stale state is dated back by its age. */
+  save({ revision, settings }: ConfigState, staleMs: number = 0): Promise<void> {
     if (this.#pending === null) this.#writing = this.#writing.then(() => this.#write());
-    this.#pending = { revision, settings: this.#masked(settings) };
+    this.#pending = {
+      savedAt: new Date(Date.now() - staleMs).toISOString(),
+      revision,
+      settings: this.#masked(settings),
+    };
     return this.#writing;
   }
 
@@ -61,7 +65,7 @@ export class LastKnownGoodFile {
   }
 
   async #write(): Promise<void> {
-    const content = { format: FORMAT, scope: this.scope, savedAt: new Date().toISOString(), ...this.#pending };
+    const content = { format: FORMAT, scope: this.scope, ...this.#pending };
     this.#pending = null;
     const draft = `${this.path}.${randomUUID()}`;
     try {

@@ -1,7 +1,9 @@
 import type { WireRecord } from '@latchkey/contracts';
+import type { Snapshot, SnapshotOptions } from '../../kv/range-reader.js';
 import type { Candidate } from '../readers/reader.js';
-import { layersOf, LayersFeed, readLayerRecords } from '../layers/layers-feed.js';
+import { keyFilter, layersOf, LayersFeed, readLayerRecords } from '../layers/layers-feed.js';
 import {
+  isLater,
   NamespaceFeed,
   readNamespaceRecords,
   settingsOf,
@@ -17,6 +19,8 @@ const UNWRITTEN = { createRevision: 0, modRevision: 0, version: 0, lease: null, 
 
 /** What the stored settings of one revision would be with some candidates laid over them. */
 export type Views = (candidates: readonly Candidate[]) => Promise<FeedState>;
+
+export type StateTest = (state: FeedState) => boolean;
 
 /** Reads the settings of one `live` object. */
 export class LiveSource {
@@ -55,16 +59,34 @@ export class LiveSource {
 
   /** Reads the stored settings. The read is linearizable, so its revision is at least that of any earlier response. */
   async read(): Promise<Views> {
-    const parts = this.#feedParts;
-    const historyEpoch = parts.watches.history.epoch;
-    const { revision, records } = await (this.isMerged
-      ? readLayerRecords(parts, this.#namespaces)
-      : readNamespaceRecords(parts, this.#only));
+    const historyEpoch = this.#feedParts.watches.history.epoch;
+    const { revision, records } = await this.#records();
     return async (candidates) => ({
       revision,
       historyEpoch,
       settings: await this.#view(overlaid(records, candidates)),
     });
+  }
+
+  /** Tells whether a state has every write from before this call. It reads no values, and so reveals no secret. */
+  async testOfPresent(): Promise<StateTest> {
+    const parts = this.#feedParts;
+    const { revision, records } = await this.#records({ keysOnly: true });
+    const historyEpoch = parts.watches.history.epoch;
+    const counts = this.isMerged
+      ? keyFilter(parts)
+      : (key: string) => parts.includes(key.slice(`config/${this.#only}/`.length));
+    const writes = records.filter(({ key }) => counts(key)).map(({ modRevision }) => modRevision);
+    const lastWrite = writes.reduce((one, other) => Math.max(one, other), 0);
+    // A state from after the last write can lack only deletions, and then has more keys.
+    return (state) =>
+      !isLater({ historyEpoch, revision: state.keyCount === writes.length ? lastWrite : revision }, state);
+  }
+
+  #records(options?: SnapshotOptions): Promise<Snapshot> {
+    return this.isMerged
+      ? readLayerRecords(this.#feedParts, this.#namespaces, options)
+      : readNamespaceRecords(this.#feedParts, this.#only, options);
   }
 
   #view(records: readonly WireRecord[]): Promise<readonly SourcedSetting[]> {

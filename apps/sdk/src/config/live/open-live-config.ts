@@ -34,6 +34,8 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
       ? null
       : new LastKnownGoodFile(options.lastKnownGoodFile, [...namespaces, path], options);
   const saved = file === null ? null : await file.load();
+  const { contact } = parts.watches;
+  const startedAtMs = contact.nowMs();
   // A file that no longer passes the validator is no fallback.
   const [fallback] = saved === null ? [] : await Promise.allSettled([hooks.validate(saved)]);
   const feed = source.feed();
@@ -44,8 +46,8 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
     start.isClusterUp = true;
     const value = await hooks.validate(state);
     await hooks.apply(value);
-    await file?.save(state);
-    return { ...start, first: { ...state, value }, ageMs: null };
+    await file?.save(state, contact.nowMs() - startedAtMs);
+    return { ...start, first: { ...state, value }, isFromFile: false, provenAtMs: startedAtMs };
   } catch (error) {
     feed.stop();
     // The file bridges an outage. It must not hide wrong credentials.
@@ -63,7 +65,7 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
       `${namespaces.join()}/${path} starts with old values, saved ${Math.ceil(ageMs / 1_000)} s ago in ${options.lastKnownGoodFile}: ${String(error)}`,
     );
     const first = { revision, settings, historyEpoch: FILE_EPOCH, value: fallback.value };
-    return { ...start, feed: source.feed(), first, ageMs };
+    return { ...start, feed: source.feed(), first, isFromFile: true, provenAtMs: startedAtMs - ageMs };
   }
 }
 

@@ -24,6 +24,11 @@ export class ReaderStanding {
     return this.standing.reason === null;
   }
 
+  /** Whether the reader has yet to judge settings of this position. */
+  isBefore(position: Position): boolean {
+    return isLater(position, this.standing.judged);
+  }
+
   /** One of the reader's keys may have been written at this position. */
   written(position: Position): void {
     if (isLater(position, this.#lastWrite)) this.#lastWrite = position;
