@@ -108,4 +108,12 @@ export const FENCING_MUTANTS = [
     replace: '',
     tests: LAW,
   },
+  {
+    id: 'fence-leaves-failed-transaction',
+    breaks: "a connection returns to TypeORM's pool in a failed transaction",
+    file: `${FENCING}/connections.ts`,
+    find: "await runner.query('ROLLBACK');",
+    replace: '',
+    tests: LAW,
+  },
 ];

@@ -106,10 +106,11 @@ class Run {
       this.isLent = db !== sql;
       for (const each of steps) await this.take(each, db);
     };
-    const outcome = await sdk.fencedWrite(sql, this.fence, FORMS[this.form](body, sql)).then(
-      () => 'resolved',
-      (error) => (sdk.isStaleFencingToken(error) ? 'stale' : 'failed'),
-    );
+    const [{ status, reason }] = await Promise.allSettled([
+      sdk.fencedWrite(sql, this.fence, FORMS[this.form](body, sql)),
+    ]);
+    const refusal = sdk.isStaleFencingToken(reason) ? 'stale' : 'failed';
+    const outcome = status === 'fulfilled' ? 'resolved' : refusal;
     this.hasSettled = true;
     await this.overtaking;
     const { rows } = await observer.query('SELECT token FROM writes WHERE resource = $1 ORDER BY n', [this.resource]);
@@ -122,7 +123,7 @@ class Run {
     if (outcome === 'resolved' && !this.sent.includes('ROLLBACK') && !this.sent.includes('SELECT 1 / 0'))
       assert.equal(order.replace('2', '').length, this.written, 'a write that reported success is missing');
     if (this.sent.length === 0 && !(hides && this.form === 'declared'))
-      assert.notEqual(outcome, 'failed', 'a callback that left the transaction alone failed');
+      assert.notEqual(outcome, 'failed', `a callback that left the transaction alone failed: ${reason?.stack}`);
     assert.equal(await this.sessions(`state LIKE 'idle in transaction%'`), 0, 'a transaction stayed open');
     return outcome;
   }

@@ -66,6 +66,16 @@ describe('a callback that commits in batches', () => {
     expect(await database.notes()).toEqual(['kept']);
   });
 
+  it('leaves no failed transaction in the pool of TypeORM, whose savepoint is gone', async () => {
+    const dataSource = await database.dataSource(1);
+    const write = fencedWrite(dataSource, fence(1), (manager) =>
+      manager.transaction((inner) => inner.query('COMMIT AND CHAIN')),
+    );
+    await expect(write).rejects.toThrow('does not exist');
+    await insert(dataSource, 'next');
+    expect(await database.notes()).toEqual(['next']);
+  });
+
   it("gets the refusal in pg's callback, and leaves no listener on the connection", async () => {
     const pool = database.pool({ max: 1 });
     const listeners = (): Promise<number> =>

@@ -185,7 +185,13 @@ function typeOrmConnection(runner: QueryRunner, client: SqlRunner): Connection {
       return {
         isInherited: !isOutermost,
         commit: () => end(() => runner.commitTransaction()),
-        rollback: () => end(() => runner.rollbackTransaction()),
+        rollback: () =>
+          end(() => runner.rollbackTransaction()).catch(async (error: unknown) => {
+            if (!isOutermost) throw error;
+            // TypeORM can count a savepoint that Postgres lacks, and would return the connection to its pool in a failed transaction.
+            await runner.query('ROLLBACK');
+            await end(() => runner.rollbackTransaction());
+          }),
       };
     },
   };
