@@ -13,6 +13,7 @@ import { checkoutVersions, type Dependencies } from '../../support/package-insta
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 import { queryOnce, urlOfDatabase } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
+import { PRISMA_OFFLINE, prismaWasmConfig } from './prisma-offline.js';
 import { SharedDatabase, storeObjects, type Roles } from './shared-database.js';
 
 const PAGE = 'docs/operate/database-tools.md';
@@ -27,13 +28,6 @@ const TOOLS: Dependencies = {
   prisma: '6.19.3',
 };
 const DRIZZLE_1: Dependencies = { ...checkoutVersions('pg'), 'drizzle-kit': '1.0.0-rc.6', 'drizzle-orm': '1.0.0-rc.6' };
-/** Without these, Prisma would check for updates, and download native engines that these commands do not run. */
-const PRISMA_OFFLINE = {
-  CHECKPOINT_DISABLE: '1',
-  PRISMA_CLIENT_ENGINE_TYPE: 'client',
-  PRISMA_QUERY_ENGINE_LIBRARY: process.execPath,
-  PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
-};
 const OPTIONS = { timeout: INSTALL_TIMEOUT_MS };
 
 type Outcome = { readonly failed: boolean; readonly output: string };
@@ -177,19 +171,7 @@ model orders {
     'schema.prisma': schema,
     'default.prisma': schema.replace(/.*(schemas|@@schema).*/g, ''),
     'listed.prisma': schema.replace('["public"]', '["public", "latchkey"]'),
-    // The engine reads the catalog's types "char", "char"[] and name[], which the adapter takes only as text.
-    'prisma.config.ts': `import { PrismaPg } from '@prisma/adapter-pg';
-import pg from 'pg';
-const { addFields } = pg.Result.prototype;
-const AS_TEXT = { 18: 1042, 1002: 1009, 1003: 1009 };
-pg.Result.prototype.addFields = function (fields) {
-  addFields.call(this, fields.map((field) => ({ ...field, dataTypeID: AS_TEXT[field.dataTypeID] ?? field.dataTypeID })));
-};
-export default {
-  experimental: { adapter: true },
-  engine: 'js',
-  adapter: async () => new PrismaPg({ connectionString: process.env.DATABASE_URL }),
-};`,
+    'prisma.config.ts': prismaWasmConfig('@prisma/adapter-pg'),
   };
 
   describe.each(ROLES)('with a %s role', (roles) => {

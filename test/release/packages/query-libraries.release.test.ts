@@ -1,35 +1,19 @@
 // @module-tag postgres
+// @module-tag node24
 // Runs the examples of the guide with the real libraries, and the packed SDK.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SOURCES, WRITES_TABLE_SQL } from '../../e2e/fencing/fence-law.mjs';
 import { codeBlocks } from '../../repo/docs/documents.js';
 import { readSource } from '../../repo/rules/source-files.js';
-import { checkoutVersions } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
+import { PRISMA_OFFLINE } from './prisma-offline.js';
+import { AGES, LIBRARY_VERSIONS, nodeFor, prismaSchema, type Age } from './query-library-versions.js';
 
 const PAGE = 'docs/guide/fencing-libraries.md';
 const LIBRARIES = ['pg', 'TypeORM', 'Prisma', 'Drizzle', 'Kysely', 'Knex', 'Sequelize', 'postgres.js'];
-const DEPENDENCIES = {
-  ...checkoutVersions('pg', 'typeorm'),
-  '@prisma/adapter-pg': '7.10.1',
-  '@prisma/client': '7.10.1',
-  prisma: '7.10.1',
-  'drizzle-orm': '0.45.4',
-  knex: '3.3.0',
-  // Later versions need Node 22.
-  kysely: '0.28.21',
-  postgres: '4.4.0',
-  sequelize: '6.37.8',
-};
 const NAMES = ['orders/42', "it's", 'what?', '$1', ':id', `'?$1:id $$ \\? %s "é" 🔒\n; --`, 'LKF01'];
-const PRISMA_SCHEMA = `generator client {
-  provider = "prisma-client-js"
-  output = "./generated"
-}
-datasource db {
-  provider = "postgresql"
-}
-model orders {
+const PRISMA_MODEL = `model orders {
   id Int @id
   state String?
 }`;
@@ -37,14 +21,22 @@ model orders {
 const [INTRODUCTION = '', ...SECTIONS] = readSource(PAGE).split(/^## /m);
 const blockIn = (text: string, language: RegExp): string => codeBlocks({ path: PAGE, text }, language)[0]?.text ?? '';
 
-let project: PackageProject;
+const projects = new Map<Age, PackageProject>();
 beforeAll(async () => {
-  project = await PackageProject.create({ files: { 'schema.prisma': PRISMA_SCHEMA }, dependencies: DEPENDENCIES });
-  // Prisma would download its engine for migrations, which `generate` does not run, and check for updates.
-  const offline = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
-  await project.run('prisma', ['generate', '--no-hints'], offline);
+  for (const age of AGES) {
+    const files = {
+      'schema.prisma': prismaSchema(age, PRISMA_MODEL),
+      'fence-law.mjs': readSource('test/e2e/fencing/fence-law.mjs'),
+    };
+    const project = await PackageProject.create({ files, dependencies: LIBRARY_VERSIONS[age] });
+    projects.set(age, project);
+    await project.run('prisma', ['generate', '--no-hints'], PRISMA_OFFLINE);
+  }
 }, INSTALL_TIMEOUT_MS);
-afterAll(() => project?.[Symbol.asyncDispose]());
+afterAll(() => Promise.all([...projects.values()].map((project) => project[Symbol.asyncDispose]())));
+
+const inEachAge = <Case extends readonly string[]>(cases: readonly Case[]): [Age, ...Case][] =>
+  AGES.flatMap((age) => cases.map((each): [Age, ...Case] => [age, ...each]));
 
 async function newDatabase(): Promise<string> {
   const url = await createDatabase();
@@ -53,9 +45,11 @@ async function newDatabase(): Promise<string> {
 }
 
 /** Runs a program, and returns the lines that it prints. */
-async function run(url: string, program: string): Promise<string[]> {
+async function run(age: Age, url: string, program: string): Promise<string[]> {
+  const project = projects.get(age);
+  if (project === undefined) throw new Error(`the ${age} versions are not installed`);
   await project.write({ 'main.mjs': `${program}\nprocess.stdout.write('', () => process.exit(0));` });
-  return (await project.run('node', ['main.mjs'], { DATABASE_URL: url })).stdout.trim().split('\n');
+  return (await project.run(nodeFor(age), ['main.mjs'], { DATABASE_URL: url })).stdout.trim().split('\n');
 }
 
 /** Code that calls `setState` with each resource, token and state, and prints each outcome. */
@@ -71,7 +65,7 @@ it('has an example for each library', () => {
   expect(SECTIONS.map((section) => section.split('\n')[0])).toEqual(LIBRARIES);
 });
 
-it('keeps the pg example running when Postgres ends its session', async () => {
+it.each(AGES)('keeps the example of the %s pg running when Postgres ends its session', async (age) => {
   const pausing = blockIn(SECTIONS[0] ?? '', /^js$/).replace(
     `await client.query('BEGIN');`,
     `const ended = new Promise((resolve) => client.once('end', resolve));
@@ -79,74 +73,142 @@ it('keeps the pg example running when Postgres ends its session', async () => {
     $&`,
   );
   const steps = ['paused', 'next'].map((state) => ['a', 1, state] as const);
-  expect(await run(await newDatabase(), pausing + calls(steps))).toEqual(['failed', 'written']);
+  expect(await run(age, await newDatabase(), pausing + calls(steps))).toEqual(['failed', 'written']);
 });
 
-describe.each(LIBRARIES)('fenceSql through %s', (library) => {
-  const example = blockIn(SECTIONS[LIBRARIES.indexOf(library)] ?? '', /^js$/);
+describe.each(inEachAge(LIBRARIES.map((library) => [library] as const)))(
+  'fenceSql through the %s %s',
+  (age, library) => {
+    const example = blockIn(SECTIONS[LIBRARIES.indexOf(library)] ?? '', /^js$/);
 
-  it('refuses a stale token for any name, and recognises only that error', async () => {
-    const url = await newDatabase();
-    await queryOnce(url, `ALTER TABLE orders ADD CHECK (state NOT LIKE 'LKF01%')`);
-    const steps = NAMES.flatMap(
-      (name) =>
-        [
-          [name, 10, 'first'],
-          [name, 10, 'second'],
-          [name, 5, 'stale'],
-          [name, 11, 'LKF01: token 5 is older than one already seen'],
-        ] as const,
-    );
-    expect(await run(url, example + calls(steps))).toEqual(
-      NAMES.flatMap(() => ['written', 'written', 'stale', 'failed']),
-    );
-    expect(await stateIn(url)).toBe('second');
-    const rows = await queryOnce(url, 'SELECT * FROM latchkey_fence');
-    expect(new Set(rows)).toEqual(new Set(NAMES.map((resource) => ({ resource, token: '10' }))));
-  });
+    it('refuses a stale token for any name, and recognises only that error', async () => {
+      const url = await newDatabase();
+      await queryOnce(url, `ALTER TABLE orders ADD CHECK (state NOT LIKE 'LKF01%')`);
+      const steps = NAMES.flatMap(
+        (name) =>
+          [
+            [name, 10, 'first'],
+            [name, 10, 'second'],
+            [name, 5, 'stale'],
+            [name, 11, 'LKF01: token 5 is older than one already seen'],
+          ] as const,
+      );
+      expect(await run(age, url, example + calls(steps))).toEqual(
+        NAMES.flatMap(() => ['written', 'written', 'stale', 'failed']),
+      );
+      expect(await stateIn(url)).toBe('second');
+      const rows = await queryOnce(url, 'SELECT * FROM latchkey_fence');
+      expect(new Set(rows)).toEqual(new Set(NAMES.map((resource) => ({ resource, token: '10' }))));
+    });
 
-  it('commits nothing after a swallowed refusal', async () => {
-    const url = await newDatabase();
-    // Writes before the check, and ignores the refusal.
-    const swallowing = example.replace(
-      /^(.*fenceSql\(.*)\n(.*)$/m,
-      "$2\ntry { $1 } catch { console.log('swallowed'); }",
-    );
-    const printed = await run(
-      url,
-      swallowing +
-        calls([
-          ['a', 10, 'first'],
-          ['a', 5, 'stale'],
-        ]),
-    );
-    expect(printed.slice(0, 2)).toEqual(['written', 'swallowed']);
-    expect(await stateIn(url)).toBe('first');
-  });
+    it('commits nothing after a swallowed refusal', async () => {
+      const url = await newDatabase();
+      // Writes before the check, and ignores the refusal.
+      const swallowing = example.replace(
+        /^(.*fenceSql\(.*)\n(.*)$/m,
+        "$2\ntry { $1 } catch { console.log('swallowed'); }",
+      );
+      const printed = await run(
+        age,
+        url,
+        swallowing +
+          calls([
+            ['a', 10, 'first'],
+            ['a', 5, 'stale'],
+          ]),
+      );
+      expect(printed.slice(0, 2)).toEqual(['written', 'swallowed']);
+      expect(await stateIn(url)).toBe('first');
+    });
 
-  it("refuses the guide's caller when it holds the lock with an old token", async () => {
-    const url = await newDatabase();
-    await queryOnce(url, `INSERT INTO latchkey_fence VALUES ('orders/42', 1000000)`);
-    const client = `import { createTestCluster } from '@latchkey/sdk/testing';
+    it("refuses the guide's caller when it holds the lock with an old token", async () => {
+      const url = await newDatabase();
+      await queryOnce(url, `INSERT INTO latchkey_fence VALUES ('orders/42', 1000000)`);
+      const client = `import { createTestCluster } from '@latchkey/sdk/testing';
 const latchkey = await (await createTestCluster()).connect();`;
-    expect(await run(url, [example, client, blockIn(INTRODUCTION, /^js$/)].join('\n'))).toEqual([
-      'a later holder has written',
-    ]);
-    expect(await stateIn(url)).toBe('new');
-  });
-});
+      expect(await run(age, url, [example, client, blockIn(INTRODUCTION, /^js$/)].join('\n'))).toEqual([
+        'a later holder has written',
+      ]);
+      expect(await stateIn(url)).toBe('new');
+    });
+  },
+);
 
-it.each([
-  ['Sequelize', '(use) => db.transaction((transaction) => use((text, bind) => db.query(text, { bind, transaction })))'],
-  ['postgres.js', '(use) => sql.begin((tx) => use((text, values) => tx.unsafe(text, values)))'],
-  ['postgres.js', '(use) => sql.begin((tx) => use((text, values) => tx.unsafe(text, values).values()))'],
-  ['Prisma', '(use) => prisma.$transaction((tx) => use((text, values = []) => tx.$queryRawUnsafe(text, ...values)))'],
-])('guardFence refuses a stale token through an adapter for %s (%#)', async (library, inTransaction) => {
+it.each(
+  inEachAge<[string, string]>([
+    [
+      'Sequelize',
+      '(use) => db.transaction((transaction) => use((text, bind) => db.query(text, { bind, transaction })))',
+    ],
+    ['postgres.js', '(use) => sql.begin((tx) => use((text, values) => tx.unsafe(text, values)))'],
+    ['postgres.js', '(use) => sql.begin((tx) => use((text, values) => tx.unsafe(text, values).values()))'],
+    ['Prisma', '(use) => prisma.$transaction((tx) => use((text, values = []) => tx.$queryRawUnsafe(text, ...values)))'],
+  ]),
+)('guardFence refuses a stale token through an adapter for the %s %s (%#)', async (age, library, inTransaction) => {
   const example = blockIn(SECTIONS[LIBRARIES.indexOf(library)] ?? '', /^js$/);
   const program = `${example.slice(0, example.indexOf('const setState'))}
 import { guardFence } from '@latchkey/sdk';
 process.on('warning', ({ code }) => console.log(code));
 const setState = (fence) => (${inTransaction})((query) => guardFence({ query }, fence));`;
-  const printed = await run(await newDatabase(), program + calls([10, 5, 10].map((token) => ['a', token, ''])));
+  const printed = await run(age, await newDatabase(), program + calls([10, 5, 10].map((token) => ['a', token, ''])));
   expect(printed).toEqual(['written', 'stale', 'written']);
+});
+
+describe('a holder that pauses until Postgres ends its session', () => {
+  const examples: Record<string, string> = Object.fromEntries(
+    LIBRARIES.map((name, index) => [name, blockIn(SECTIONS[index] ?? '', /^js$/)]),
+  );
+  examples['Drizzle on postgres.js'] =
+    examples['Drizzle']?.replace('node-postgres', 'postgres-js').replace(/^pool\.on.*/m, '') ?? '';
+
+  /** The successor's check waits for the timeout. Other requests then make the library open its connections again. */
+  const pause = `
+import successorPg from 'pg';
+let wake;
+const woken = new Promise((resolve) => (wake = resolve));
+async function pause() {
+  const successor = new successorPg.Client(process.env.DATABASE_URL);
+  await successor.connect();
+  await successor.query(fenceSql({ resource: 'a', token: 2 }));
+  await Promise.allSettled(Array.from({ length: 10 }, () => setState({ resource: 'a', token: 2 }, 'successor')));
+  await successor.query("UPDATE orders SET state = 'successor'");
+}
+console.log(await setState({ resource: 'a', token: 1 }, 'stale').then(() => 'written', () => 'failed'));
+await woken;`;
+
+  it.each(inEachAge(Object.entries(examples)))(
+    'writes nothing through the %s %s, except for postgres.js 3',
+    async (age, library, example) => {
+      const url = await newDatabase();
+      await queryOnce(
+        url,
+        `ALTER DATABASE ${new URL(url).pathname.slice(1)} SET idle_in_transaction_session_timeout = 1000`,
+      );
+      const pausing = example.replace(
+        /^(.*fenceSql\(.*)\n(.*)$/m,
+        `$1\nif (state === 'stale') await pause();\ntry { $2 } finally { if (state === 'stale') wake(); }`,
+      );
+      expect((await run(age, url, pausing + pause)).at(-1)).toBe('failed');
+      // The guide rules that version out for this reason.
+      expect(await stateIn(url)).toBe(age === 'older' && library.endsWith('postgres.js') ? 'stale' : 'successor');
+    },
+  );
+});
+
+it.each<[Age, string]>([
+  ['older', 'oldest-pg'],
+  ['older', 'pg'],
+  ['newest', 'pg'],
+])('fencedWrite reports success only for fenced writes, with the %s TypeORM and %s', async (age, driver) => {
+  const url = await newDatabase();
+  await queryOnce(url, WRITES_TABLE_SQL);
+  const program = `import * as sdk from '@latchkey/sdk';
+import pg from '${driver}';
+import { DataSource } from 'typeorm';
+import { checkLaw, SOURCES } from './fence-law.mjs';
+for (const source of SOURCES) {
+  const { resolved, stale } = await checkLaw({ sdk, pg, DataSource, url: process.env.DATABASE_URL, source, seed: 1, numRuns: 40 });
+  if (resolved > 0 && stale > 0) console.log(source);
+}`;
+  expect(await run(age, url, program)).toEqual(SOURCES);
 });

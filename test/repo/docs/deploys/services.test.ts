@@ -16,6 +16,11 @@ it('stops each client of the manual with the same line', () => {
     ({ text }) => text.match(/^.*\bprocess\.on(ce)?\((name|signal|'SIG).*/gm) ?? [],
   );
   expect(new Set(lines.map((line) => line.trim()))).toEqual(
-    new Set([STOP_LINE, STOP_LINE.replace('latchkey.shutdown', 'server.close')]),
+    new Set([
+      STOP_LINE,
+      STOP_LINE.replace('latchkey.shutdown', 'server.close'),
+      // Next.js gives no way to close its HTTP server.
+      'process.on(name, () => latchkey.shutdown().then(() => process.exit()));',
+    ]),
   );
 });

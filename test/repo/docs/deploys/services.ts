@@ -45,6 +45,7 @@ export const SERVICES: Readonly<Record<string, Service>> = {
   'docs/guide/nest/locks.md app': { before: 'await sleep(300', trigger: post('/orders/42/pay') },
   'docs/guide/nest/shutdown.md app': { before: 'await sleep(2_000)', trigger: post('/orders/42/pay') },
   'docs/guide/nest/transactions.md app': { before: 'const balance =', trigger: post('/accounts/1/deposit') },
+  'docs/guide/nest/transactions.md app 2': { before: 'return balance + 1', trigger: post('/deposit') },
   'docs/recipes/nightly-job.md a': { before: 'const failures =' },
   'docs/recipes/tenant-workers.md a': { before: 'cursor = page.cursor', resource: 'name' },
   'docs/recipes/outbox-relay.md a': {
