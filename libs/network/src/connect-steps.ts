@@ -10,7 +10,7 @@ const STEP_NAMES = {
 } as const;
 
 type Step = keyof typeof STEP_NAMES;
-type TimedStep = { readonly step: Step; readonly name: string; readonly durationMs: number };
+export type TimedStep = { readonly step: Step; readonly name: string; readonly durationMs: number };
 
 /** Times the steps of opening one HTTP or WebSocket connection, so that a message can name the slow one. */
 export class ConnectSteps {

@@ -1,3 +1,3 @@
-export { ConnectSteps } from './connect-steps.js';
+export { ConnectSteps, type TimedStep } from './connect-steps.js';
 export { MAX_ATTEMPT_MS, SlowAttempts } from './slow-attempts.js';
 export { adoptAddresses, knownAddresses, lookUpAhead, sharedLookup, type KnownAddresses } from './shared-lookup.js';

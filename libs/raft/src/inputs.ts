@@ -27,6 +27,8 @@ export type Input =
   /** The connection to `peer` closed: a hint that it died. Safe even when wrong. */
   | { readonly type: 'peerDown'; readonly peer: NodeId }
   | { readonly type: 'peerUp'; readonly peer: NodeId }
+  /** A message to or from `peer` is making progress, and holds up later ones. Safe even when wrong. */
+  | { readonly type: 'peerTransferring'; readonly peer: NodeId }
   /**
    * The applied state through `index` is saved in a durable checkpoint (the paper's snapshot, Raft §7). The log may be
    * compacted up to there, except for the trailing entries, and lagging peers may be sent the checkpoint.

@@ -8,7 +8,12 @@ export type RequestedInput = Extract<
   Input,
   {
     readonly type:
-      'snapshotTransferBegun' | 'snapshotTransferEnded' | 'changeMembership' | 'transferLeadership' | 'trimLog';
+      | 'snapshotTransferBegun'
+      | 'snapshotTransferEnded'
+      | 'changeMembership'
+      | 'transferLeadership'
+      | 'trimLog'
+      | 'peerTransferring';
   }
 >;
 

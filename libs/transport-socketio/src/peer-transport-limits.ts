@@ -18,13 +18,13 @@ export type PeerTransportLimits = {
   /** Sockets on the peer listener, those that have not proved who they are included. */
   readonly maxConnections: number;
   /**
-   * From the first byte of a connection to the end of its handshake, on both sides. Bulk messages wait as long
-   * for their connection.
+   * The acceptor allows this long for each step of a handshake. The dialler starts another attempt after it, and lets
+   * the first continue. Bulk messages wait as long for their connection.
    */
   readonly handshakeTimeoutMs: number;
   /** A link that carries nothing is probed this often. */
   readonly pingIntervalMs: number;
-  /** A probe that stays unanswered this long ends the connection (FAILURE-MODES 51). */
+  /** A connection ends if no byte arrives for `pingIntervalMs` and this long (FAILURE-MODES 51). */
   readonly pingTimeoutMs: number;
   /** Redialling begins with this delay and doubles it; each delay is shortened at random by up to a half. */
   readonly redialDelayMinMs: number;

@@ -55,6 +55,7 @@ export class PeerVersions implements PeerTransport {
           this.receive(from, message.body);
         else handlers.onMessage(from, message);
       },
+      onTransfer: (peer, channel) => handlers.onTransfer?.(peer, channel),
       onPeerUp: (peer) => {
         this.peers.set(peer, null);
         this.ask(peer);

@@ -1,5 +1,5 @@
 import { sendEmptyAppend } from '../replication/append-sender.js';
-import { scheduleFastElection } from './election-timer.js';
+import { resetElectionTimer, scheduleFastElection } from './election-timer.js';
 import type { NodeId } from '../ids.js';
 import type { Progress } from '../replication/progress.js';
 import type { RaftState } from '../raft-state.js';
@@ -36,6 +36,18 @@ export function handlePeerUp(state: RaftState, peer: NodeId): void {
   restartProbing(progress);
   // An empty append finds out where to resume before any entry is sent twice.
   sendEmptyAppend(state, state.leader, progress);
+}
+
+/**
+ * A large message is crossing a narrow link, and heartbeats or their responses wait behind it. An election would only
+ * start the transfer again, so its progress postpones the timeouts of both ends. It confirms no read and no entry.
+ */
+export function handlePeerTransferring(state: RaftState, peer: NodeId): void {
+  const progress = state.leader?.progress.get(peer);
+  if (progress !== undefined) progress.heardAtMs = state.nowMs;
+  if (state.leaderId !== peer) return;
+  state.leaderHeardAtMs = state.nowMs;
+  resetElectionTimer(state);
 }
 
 /**

@@ -177,6 +177,10 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
       onMessage: (from, message) => driver.onMessage(from, message),
       onPeerUp: (peer) => driver.onPeerChange(peer, true),
       onPeerDown: (peer) => driver.onPeerChange(peer, false),
+      onTransfer: (peer, channel) => {
+        if (channel === 'bulk') driver.parts.snapshots.transferring(peer);
+        else driver.enqueue({ type: 'requested', input: { type: 'peerTransferring', peer } });
+      },
     });
     driver.parts.roster.open();
     driver.schedule();

@@ -87,6 +87,11 @@ export interface PeerTransportHandlers {
   onPeerUp(peer: NodeId): void;
   /** The connection closed. Called at once, and once per loss. */
   onPeerDown(peer: NodeId): void;
+  /**
+   * More bytes of an incomplete message have arrived from the peer, or the peer has confirmed some. On a narrow link,
+   * this keeps a large entry from causing an election, and a `bulk` message from being repeated.
+   */
+  onTransfer?(peer: NodeId, channel: 'main' | 'bulk'): void;
 }
 
 /**

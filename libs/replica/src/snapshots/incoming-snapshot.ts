@@ -113,6 +113,10 @@ export class IncomingSnapshot {
     this.stageNext();
   }
 
+  transferring(): void {
+    this.heardAtMs = this.options.clock.nowMs();
+  }
+
   /** The idle timeout is suspended during calls to the local store, whose slowness is not the sender's fault. */
   nextDeadlineMs(): number {
     return this.isEnded || this.isWhole || this.isBusy ? Infinity : this.heardAtMs + this.options.idleMs;

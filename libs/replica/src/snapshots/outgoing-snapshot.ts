@@ -134,6 +134,15 @@ export class OutgoingSnapshot {
     return this.pump();
   }
 
+  /** A chunk is still crossing a narrow link, where a copy would only delay the next ones. */
+  transferring(): void {
+    if (this.isEnded) return;
+    this.restartRetransmitTimer();
+    this.heardAtMs = this.options.clock.nowMs();
+    // Copies that the peer keeps ignoring are no progress.
+    if (this.retransmitDelayMs < this.options.timing.retransmitMaxMs) this.progressAtMs = this.heardAtMs;
+  }
+
   pause(): void {
     this.isPaused = true;
   }

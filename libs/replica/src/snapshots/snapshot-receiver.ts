@@ -54,6 +54,10 @@ export class SnapshotReceiver {
     } else this.begin(from, chunk);
   }
 
+  transferring(peer: NodeId): void {
+    if (this.current?.from === peer) this.current.transferring();
+  }
+
   nextDeadlineMs(): number {
     return this.current?.nextDeadlineMs() ?? Infinity;
   }

@@ -62,6 +62,10 @@ export class SnapshotSender {
     this.transfers.get(from)?.progress(message);
   }
 
+  transferring(peer: NodeId): void {
+    this.transfers.get(peer)?.transferring();
+  }
+
   /** Pauses the transfer. It survives a lost connection until its timeout. */
   peerDown(peer: NodeId): void {
     this.transfers.get(peer)?.pause();

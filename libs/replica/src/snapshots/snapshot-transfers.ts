@@ -63,6 +63,12 @@ export class SnapshotTransfers {
     this.sender?.progress(from, progress);
   }
 
+  /** A chunk is partly across the link to or from this peer. It only postpones deadlines. */
+  transferring(peer: NodeId): void {
+    this.sender?.transferring(peer);
+    this.receiver?.transferring(peer);
+  }
+
   peerDown(peer: NodeId): void {
     this.sender?.peerDown(peer);
   }

@@ -1,3 +1,4 @@
+import { MAX_ATTEMPT_MS } from '@latchkey/network';
 import type { NodeId } from '@latchkey/raft';
 import { invariant } from '@latchkey/raft';
 import type { ManagerOptions, Socket, SocketOptions } from 'socket.io-client';
@@ -22,6 +23,8 @@ export type DialAttemptOptions = {
   readonly tls: PeerTls | null;
   readonly limits: PeerTransportLimits;
   readonly onConnected: (wire: PeerWire) => PeerConnection;
+  /** The handshake has taken `handshakeTimeoutMs`, and continues. */
+  readonly onSlow?: () => void;
   /** Once, unless the attempt was abandoned. */
   readonly onEnd: (end: DialEnd) => void;
   readonly warn: (key: string, message: string, details: Readonly<Record<string, unknown>>) => void;
@@ -40,7 +43,7 @@ export type DialEnd =
 export class DialAttempt {
   readonly #options: DialAttemptOptions;
   readonly #socket: Socket;
-  readonly #timer: NodeJS.Timeout;
+  #timer: NodeJS.Timeout;
   #hello: { readonly hello: PeerHello; readonly challenge: string } | null = null;
   #link: { readonly connection: PeerConnection; readonly sinceMs: number } | null = null;
   #isOver = false;
@@ -51,10 +54,10 @@ export class DialAttempt {
       options.origin,
       clientOptions(options, (send) => send(this.#createHello())),
     );
-    this.#timer = setTimeout(
-      () => this.#end({ kind: 'unreachable', reason: 'timeout' }),
-      options.limits.handshakeTimeoutMs,
-    );
+    this.#timer = setTimeout(() => {
+      this.#timer = setTimeout(() => this.#end({ kind: 'unreachable', reason: this.describeWait() }), MAX_ATTEMPT_MS);
+      options.onSlow?.();
+    }, options.limits.handshakeTimeoutMs);
     this.#socket.on(parser.welcomeEvent, (welcome: unknown) => this.#onWelcome(welcome));
     this.#socket.on(parser.frameEvent, (frame: Buffer) => this.#onFrame(frame));
     this.#socket.on('connect_error', (error) => this.#onConnectError(error));
@@ -67,13 +70,17 @@ export class DialAttempt {
     return this.#hello !== null && this.#link === null && !this.#isOver;
   }
 
+  describeWait(): string {
+    return `timeout (${transportOf(this.#socket)?.steps?.describe() ?? 'not started'})`;
+  }
+
   /** The owner wants it no more and is told no end; a connection that is established is left to the owner. */
   abandon(): void {
     this.#isOver = true;
     clearTimeout(this.#timer);
     if (this.#link !== null) return;
     this.#socket.disconnect();
-    tcpOf(this.#socket)?.destroy();
+    transportOf(this.#socket)?.tcp?.destroy();
   }
 
   #createHello(): PeerHello {
@@ -129,7 +136,7 @@ export class DialAttempt {
     clearTimeout(this.#timer);
     this.#link?.connection.destroy();
     this.#socket.disconnect();
-    tcpOf(this.#socket)?.destroy();
+    transportOf(this.#socket)?.tcp?.destroy();
     if (!wasOver) this.#options.onEnd(end);
   }
 }
@@ -153,18 +160,19 @@ function clientOptions(
     multiplex: false,
     reconnection: false,
     // Own timer: it covers the whole handshake, not only the websocket's.
-    timeout: limits.handshakeTimeoutMs * 2,
+    timeout: limits.handshakeTimeoutMs + 2 * MAX_ATTEMPT_MS,
     // Socket.IO's type knows only an object here; false is what `ws` takes for "never".
     perMessageDeflate: false as unknown as { threshold: number },
   };
 }
 
 function wireOf(socket: Socket, version: number): PeerWire {
-  const tcp = tcpOf(socket);
-  invariant(tcp !== null, 'a connected peer has no TCP socket');
+  const { tcp = null, webSocket = null } = transportOf(socket) ?? {};
+  invariant(tcp !== null && webSocket !== null, 'a connected peer has no TCP socket');
   const { engine } = socket.io;
   return {
     tcp,
+    webSocket,
     version,
     emitFrame: (frame) => socket.emit(parser.frameEvent, frame),
     waitingPacketCount: () => engine.writeBuffer.length,
@@ -174,9 +182,9 @@ function wireOf(socket: Socket, version: number): PeerWire {
   };
 }
 
-function tcpOf(socket: Socket): PeerWebSocket['tcp'] {
+function transportOf(socket: Socket): PeerWebSocket | null {
   const transport: unknown = socket.io.engine.transport;
-  return transport instanceof PeerWebSocket ? transport.tcp : null;
+  return transport instanceof PeerWebSocket ? transport : null;
 }
 
 function networkReason(error: Error & { readonly description?: unknown }): string {

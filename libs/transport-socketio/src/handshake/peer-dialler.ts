@@ -1,3 +1,4 @@
+import { SlowAttempts } from '@latchkey/network';
 import type { NodeId } from '@latchkey/raft';
 import type { DialEnd } from './dial-attempt.js';
 import { DialAttempt } from './dial-attempt.js';
@@ -29,8 +30,10 @@ const olderPeerDelayMs = 60_000;
 export class PeerDialler {
   readonly #options: PeerDiallerOptions;
   readonly #pace: RedialPace;
+  readonly #connecting = new SlowAttempts<DialAttempt>((attempt) => attempt.abandon());
+  /** The attempt whose end, or slowness, starts the next one. */
   #attempt: DialAttempt | null = null;
-  #hasUsedPrecedence = false;
+  readonly #withUsedPrecedence = new WeakSet<DialAttempt>();
   #origin: string | null = null;
   /** Attempts that have not found the peer: each goes to the next place. */
   #missCount = 0;
@@ -41,7 +44,7 @@ export class PeerDialler {
     this.#pace = new RedialPace(options.limits);
   }
 
-  /** Where the latest attempt went: while its connection is up, where the peer is. */
+  /** While a dialled connection is up, where the peer is. */
   get origin(): string | null {
     return this.#origin;
   }
@@ -51,25 +54,43 @@ export class PeerDialler {
     const origins = this.#options.origins();
     const origin = origins[this.#missCount % origins.length] ?? null;
     if (origin === null) {
-      this.#origin = null;
       this.#warn('address', `no valid address for peer ${peer}`, {});
       this.#redialAfter(limits.redialDelayRefusedMs);
       return;
     }
-    this.#dial(withScheme(origin, tls === null ? 'http' : 'https'));
+    this.#attempt = this.#dial(withScheme(origin, tls === null ? 'http' : 'https'));
   }
 
-  #dial(origin: string): void {
-    const { peer, identity, tls, limits, onConnected, warn } = this.#options;
-    this.#origin = origin;
-    this.#hasUsedPrecedence = false;
-    const onEnd = (end: DialEnd) => this.#onEnd(origin, end);
-    this.#attempt = new DialAttempt({ peer, channel: 'main', origin, identity, tls, limits, onConnected, onEnd, warn });
+  #dial(origin: string): DialAttempt {
+    const attempt: DialAttempt = new DialAttempt({
+      ...this.#options,
+      channel: 'main',
+      origin,
+      onConnected: (wire) => {
+        this.#connecting.delete(attempt);
+        this.#stopConnecting();
+        this.#attempt = attempt;
+        this.#origin = origin;
+        return this.#options.onConnected(wire);
+      },
+      onSlow: () => this.#onEnd(attempt, origin, { kind: 'unreachable', reason: attempt.describeWait() }),
+      onEnd: (end) => {
+        this.#connecting.delete(attempt);
+        this.#onEnd(attempt, origin, end);
+      },
+    });
+    this.#connecting.add(origin, attempt);
+    return attempt;
   }
 
-  /** Dials no more and gives up an attempt that is under way; an established connection is left to its owner. */
-  stop(): void {
+  #stopConnecting(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#connecting.abandonAll();
+  }
+
+  /** Dials no more and gives up the attempts in flight; an established connection is left to its owner. */
+  stop(): void {
+    this.#stopConnecting();
     this.#attempt?.abandon();
   }
 
@@ -83,25 +104,29 @@ export class PeerDialler {
    * again has not received the hello, which then hangs at a stale address.
    */
   usePrecedence(): boolean {
-    if (this.#attempt?.awaitsWelcome !== true || this.#hasUsedPrecedence) return false;
-    this.#hasUsedPrecedence = true;
-    return true;
+    const attempt = this.#connecting.all.find((each) => each.awaitsWelcome && !this.#withUsedPrecedence.has(each));
+    if (attempt !== undefined) this.#withUsedPrecedence.add(attempt);
+    return attempt !== undefined;
   }
 
-  #onEnd(origin: string, end: DialEnd): void {
-    this.#attempt = null;
+  #onEnd(attempt: DialAttempt, origin: string, end: DialEnd): void {
+    // The successor of a slow attempt is already scheduled.
+    const isLatest = attempt === this.#attempt;
+    if (isLatest) this.#attempt = null;
     if (end.kind === 'refused' && (end.reason === crossedAnswer || end.reason.endsWith(wrongDirectionAnswer))) {
       // Neither is a fault: the peer is there, and dials this node.
-      this.#redialAfter(end.reason === crossedAnswer ? this.#options.limits.redialDelayMinMs : olderPeerDelayMs);
+      if (isLatest)
+        this.#redialAfter(end.reason === crossedAnswer ? this.#options.limits.redialDelayMinMs : olderPeerDelayMs);
       return;
     }
     // Never after a certificate error, which would otherwise stay hidden until TLS is required.
     if (this.#options.tls?.allowPlaintext === true && end.kind === 'unreachable' && end.reason === noTlsReason) {
-      this.#dial(withScheme(origin, 'http'));
+      const plain = this.#dial(withScheme(origin, 'http'));
+      if (isLatest) this.#attempt = plain;
       return;
     }
-    if (end.kind !== 'lost') this.#missCount += 1;
-    this.#redialAfter(this.#pace.delayMsAfter(end));
+    if (isLatest && end.kind !== 'lost') this.#missCount += 1;
+    if (isLatest) this.#redialAfter(this.#pace.delayMsAfter(end));
     const { peer } = this.#options;
     switch (end.kind) {
       case 'refused':

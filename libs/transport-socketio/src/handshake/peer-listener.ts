@@ -15,6 +15,9 @@ import * as parser from '../socket/peer-packet-parser.js';
 import { refusalStatus, whyNotDialler, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
 
+/** Engine.IO's own limit overlooks a message that is still arriving, so `watchPulse` detects silence long before it. */
+const ENGINE_PING_TIMEOUT_MS = 100_000;
+
 /** The peer listener could not be opened. `code` is the system's, such as EADDRINUSE. */
 export class PeerListenError extends Error {
   override readonly name = 'PeerListenError';
@@ -198,7 +201,7 @@ function createPeerIo(http: HttpServer, limits: PeerTransportLimits): Server {
     maxHttpBufferSize: Math.max(limits.maxMessageBytes, limits.maxBulkMessageBytes) + maxFrameHeadBytes,
     connectTimeout: limits.handshakeTimeoutMs,
     pingInterval: limits.pingIntervalMs,
-    pingTimeout: limits.pingTimeoutMs,
+    pingTimeout: Math.max(limits.pingTimeoutMs, ENGINE_PING_TIMEOUT_MS),
   });
   server.engine.generateId = createChallenge;
   server.engine.use(
@@ -220,11 +223,14 @@ const idOf = (socket: Socket): string => socket.conn.transport.sid;
 
 function wireOf(socket: Socket, version: number): PeerWire {
   const { conn } = socket;
+  const webSocket: PeerWire['webSocket'] | undefined = Reflect.get(conn.transport, 'socket');
+  invariant(webSocket !== undefined, 'unsupported version of engine.io: transport.socket changed');
   let waitingPacketCount = 0;
   conn.on('packetCreate', () => (waitingPacketCount += 1));
   conn.on('flush', () => (waitingPacketCount = 0));
   return {
     tcp: socket.request.socket,
+    webSocket,
     version,
     emitFrame: (frame) => socket.emit(parser.frameEvent, frame),
     waitingPacketCount: () => waitingPacketCount,

@@ -1,6 +1,8 @@
+import { SlowAttempts } from '@latchkey/network';
 import type { NodeId } from '@latchkey/raft';
 import type { BulkMessage, PeerMessage } from '@latchkey/replica';
 import type { DialAttempt, DialEnd } from '../handshake/dial-attempt.js';
+import { watchPulse } from './link-pulse.js';
 import { channelLimits } from './peer-channel.js';
 import type { PeerWire } from './peer-connection.js';
 import { messageOverheadBytes, PeerConnection } from './peer-connection.js';
@@ -16,6 +18,7 @@ export type BulkLinkOptions = {
   readonly dial: ((events: BulkDialEvents) => DialAttempt | null) | null;
   readonly askPeer: () => void;
   readonly onMessage: (from: NodeId, message: PeerMessage) => void;
+  readonly onTransfer: () => void;
   readonly warn: (key: string, message: string, details: Readonly<Record<string, unknown>>) => void;
 };
 
@@ -40,6 +43,7 @@ export class BulkLink {
   #opening: Opening | null = null;
   #connection: PeerConnection | null = null;
   #attempt: DialAttempt | null = null;
+  readonly #slow = new SlowAttempts<DialAttempt>((attempt) => attempt.abandon());
   #dialTimer: NodeJS.Timeout | null = null;
   #idleTimer: NodeJS.Timeout | null = null;
   #notBeforeMs = 0;
@@ -90,6 +94,10 @@ export class BulkLink {
       warn: (message, details) => warn(`bulk connection ${peer}`, message, details),
     });
     this.#connection = connection;
+    watchPulse(wire, limits, () => {
+      this.#lastUsedMs = performance.now();
+      this.#options.onTransfer();
+    });
     this.#lastUsedMs = performance.now();
     this.#closeWhenIdle(limits.bulkIdleMs);
     for (const message of this.#endOpening()) connection.send(message);
@@ -99,6 +107,7 @@ export class BulkLink {
   /** The main connection is gone, or the peer is one no more. For good. */
   destroy(): void {
     this.#isDestroyed = true;
+    this.#slow.abandonAll();
     this.#giveUp();
     this.#connection?.destroy();
   }
@@ -125,8 +134,14 @@ export class BulkLink {
 
   #onDeadline(): void {
     const { peer, limits, warn } = this.#options;
+    const cause = this.#attempt === null ? '' : `: ${this.#attempt.describeWait()}`;
+    // It continues, for the messages that are repeated.
+    if (this.#attempt !== null) this.#slow.add(peer, this.#attempt);
+    this.#attempt = null;
     this.#giveUp();
-    warn(`bulk late ${peer}`, `no bulk connection to peer ${peer} within ${limits.handshakeTimeoutMs} ms`, { peer });
+    warn(`bulk late ${peer}`, `no bulk connection to peer ${peer} within ${limits.handshakeTimeoutMs} ms${cause}`, {
+      peer,
+    });
   }
 
   #giveUp(): void {
@@ -137,11 +152,26 @@ export class BulkLink {
   }
 
   #dial(): void {
-    const attempt = this.#options.dial?.({
-      onConnected: (wire) => this.attach(wire),
-      onEnd: (end) => this.#onDialEnd(end),
-    });
-    this.#attempt = attempt ?? null;
+    const attempt: DialAttempt | null =
+      this.#options.dial?.({
+        onConnected: (wire) => {
+          if (attempt !== null) this.#keepOnly(attempt);
+          return this.attach(wire);
+        },
+        onEnd: (end) => {
+          if (attempt === this.#attempt) this.#onDialEnd(end);
+          else if (attempt !== null) this.#slow.delete(attempt);
+        },
+      }) ?? null;
+    this.#attempt = attempt;
+  }
+
+  #keepOnly(attempt: DialAttempt): void {
+    if (this.#dialTimer !== null) clearTimeout(this.#dialTimer);
+    if (attempt !== this.#attempt) this.#attempt?.abandon();
+    this.#attempt = attempt;
+    this.#slow.delete(attempt);
+    this.#slow.abandonAll();
   }
 
   #onDialEnd(end: DialEnd): void {

@@ -4,6 +4,7 @@ import type { Socket as TcpSocket } from 'node:net';
 import { SOCKET_BYTES_PER_TURN } from '@latchkey/scheduler';
 import { isBulkMessage } from '../codec/bulk-message-codec.js';
 import { CodecError } from '../codec/codec-error.js';
+import type { PulseSocket } from './link-pulse.js';
 import type { ChannelLimits, PeerChannel } from './peer-channel.js';
 import type { EncodedMessage } from '../codec/peer-codec.js';
 import { assembleFrame, decodeFrame, encodeMessage, maxFrameHeadBytes } from '../codec/peer-codec.js';
@@ -15,6 +16,7 @@ const LARGE_FRAME_BYTES = 64 * 1024;
 /** What a dialled and an accepted Socket.IO connection have in common. */
 export type PeerWire = {
   readonly tcp: TcpSocket;
+  readonly webSocket: PulseSocket;
   /** The negotiated protocol version. */
   readonly version: number;
   emitFrame(frame: Buffer): void;

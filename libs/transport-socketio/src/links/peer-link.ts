@@ -5,6 +5,7 @@ import type { BulkDialEvents } from './bulk-link.js';
 import { BulkLink } from './bulk-link.js';
 import { DialAttempt } from '../handshake/dial-attempt.js';
 import { peerOrigin } from '../handshake/peer-address.js';
+import { watchPulse } from './link-pulse.js';
 import type { PeerChannel } from './peer-channel.js';
 import { channelLimits } from './peer-channel.js';
 import type { PeerWire } from './peer-connection.js';
@@ -148,6 +149,7 @@ export class PeerLink {
       warn: (message, details) => warn(`connection ${peer}`, message, details),
     });
     this.#connection = connection;
+    watchPulse(wire, limits, () => handlers.onTransfer?.(peer, 'main'));
     this.#bulk = this.#createBulkLink(wire);
     handlers.onPeerUp(peer);
     return connection;
@@ -171,6 +173,7 @@ export class PeerLink {
       counters: this.bulkCounters,
       // The direction of the main connection is the only one that is known to work.
       dial: this.#isAccepted ? null : (events) => this.#dialBulk(events),
+      onTransfer: () => handlers.onTransfer?.(peer, 'bulk'),
       askPeer: () => mainWire.emitBulkWanted(),
       onMessage: (from, message) => handlers.onMessage(from, message),
       warn,

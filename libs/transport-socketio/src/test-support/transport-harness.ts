@@ -17,6 +17,8 @@ export type TestNode = {
   readonly events: string[];
   readonly received: { readonly from: NodeId; readonly message: PeerMessage }[];
   readonly warnings: string[];
+  /** The channels on which a message was reported as partly across. */
+  readonly transfers: Set<string>;
   url(): string;
 };
 
@@ -29,6 +31,7 @@ export async function startNode(
   const events: string[] = [];
   const received: { from: NodeId; message: PeerMessage }[] = [];
   const warnings: string[] = [];
+  const transfers = new Set<string>();
   const transport = createSocketIoTransport({
     nodeId: nodeId(name),
     clusterId: testClusterId,
@@ -41,11 +44,12 @@ export async function startNode(
   });
   await transport.start({
     onMessage: (from, message) => received.push({ from, message }),
+    onTransfer: (_peer, channel) => transfers.add(channel),
     onPeerUp: (peer) => events.push(`up ${peer}`),
     onPeerDown: (peer) => events.push(`down ${peer}`),
   });
   const url = () => `http://127.0.0.1:${transport.address().port}`;
-  return { id: nodeId(name), transport, events, received, warnings, url };
+  return { id: nodeId(name), transport, events, received, warnings, transfers, url };
 }
 
 /** A request whose number tells messages apart. */
