@@ -1,15 +1,18 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import { ConnectSteps, sharedLookup } from '@latchkey/network';
 import { hangUpHint, tlsFailure, type Credentials } from '@latchkey/sdk-core';
 import { messageOf } from '../cli-error.js';
 
-type FetchOptions = {
+export type FetchOptions = {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly signal: AbortSignal;
   /** Called when the connection is established, including TLS. Until then, no part of the request has been sent. */
   readonly onConnected?: () => void;
+  /** Receives the steps of each request as it starts. */
+  readonly onSteps?: (steps: ConnectSteps) => void;
 };
 
 const STATUSES_WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
@@ -58,10 +61,13 @@ function send(url: URL, { token, tls }: Credentials, options: FetchOptions): Pro
   };
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
-    const request = isTls ? httpsRequest(url, { ...tls, method, headers }) : httpRequest(url, { method, headers });
+    const steps = new ConnectSteps(url.href);
+    options.onSteps?.(steps);
+    const shared = { method, headers, lookup: sharedLookup };
+    const request = steps.follow(isTls ? httpsRequest(url, { ...tls, ...shared }) : httpRequest(url, shared));
     let response: IncomingMessage | null = null;
     // With the `signal` option, the reader of a body would get a connection reset in place of the reason.
-    const abort = (): void => void (response ?? request).destroy(signal.reason);
+    const abort = (): void => void (response ?? request).destroy(withStep(signal.reason, steps));
     signal.addEventListener('abort', abort);
     request
       .on('socket', (socket) => {
@@ -76,6 +82,11 @@ function send(url: URL, { token, tls }: Credentials, options: FetchOptions): Pro
       })
       .end(body);
   });
+}
+
+function withStep(reason: Error, steps: ConnectSteps): Error {
+  const isTimeout = reason instanceof DOMException && reason.name === 'TimeoutError';
+  return isTimeout ? new DOMException(`${reason.message} (${steps.describe()})`, reason.name) : reason;
 }
 
 /** Why a request got no response. */

@@ -1,5 +1,5 @@
 import type { StatusResult } from '@latchkey/contracts';
-import { fetchWithCredentials } from './fetch-with-credentials.js';
+import { fetchWithCredentials, type FetchOptions } from './fetch-with-credentials.js';
 import type { HttpOptions } from './http-client.js';
 
 /** `notReady` is the node's own reason, or null if it is ready. */
@@ -13,8 +13,9 @@ export type Readiness = {
 export async function readinessOf(
   endpoint: string,
   { credentials, timeoutMs }: HttpOptions,
+  observers: Pick<FetchOptions, 'onSteps'> = {},
 ): Promise<Readiness | null> {
-  const options = { signal: AbortSignal.timeout(timeoutMs) };
+  const options = { ...observers, signal: AbortSignal.timeout(timeoutMs) };
   const body: unknown = await fetchWithCredentials(`${endpoint}/readyz`, credentials?.() ?? {}, options)
     .then((response) => response.json())
     .catch(() => null);

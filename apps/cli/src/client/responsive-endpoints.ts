@@ -1,7 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { ConnectSteps } from '@latchkey/network';
 import type { Credentials } from '@latchkey/sdk-core';
-import { fetchWithCredentials } from './fetch-with-credentials.js';
+import { fetchWithCredentials, type FetchOptions } from './fetch-with-credentials.js';
 
 /** How long an endpoint may be silent before the next one is probed as well. */
 const HEAD_START_MS = 1_000;
@@ -19,7 +20,9 @@ export type EndpointSearch = {
 
 /** `doubtful`: a stopping or full node, or a proxy without its node. A working proxy may respond alike, so it is a last resort. */
 type Probe =
-  { readonly state: 'silent' | 'ready' | 'doubtful' } | { readonly state: 'failed'; readonly reason: unknown };
+  | { readonly state: 'silent'; readonly steps: ConnectSteps }
+  | { readonly state: 'ready' | 'doubtful' }
+  | { readonly state: 'failed'; readonly reason: unknown };
 
 /**
  * Yields each endpoint at most once, just after it has responded to `GET /healthz`. A connection alone proves nothing, because the
@@ -32,16 +35,20 @@ export async function* responsiveEndpoints(search: EndpointSearch): AsyncGenerat
   const deadlineMs = performance.now() + timeoutMs;
   const headStartMs = Math.min(HEAD_START_MS, timeoutMs / endpoints.length);
   let left = [...new Set(endpoints)];
+  let probeMs = 0;
   while (left.length > 0) {
-    // The caller's last request may have used up the timeout. The other endpoints still get their turn.
-    const patienceMs = Math.max(deadlineMs - performance.now(), headStartMs * left.length);
+    // The caller's last request may have used up the timeout. The other endpoints still get their turn, which is
+    // longer on a network that made the last probe slow.
+    const patienceMs = Math.max(deadlineMs - performance.now(), headStartMs * left.length + probeMs);
+    const startMs = performance.now();
     const probes = await probeInTurn(left, search, { headStartMs, patienceMs });
+    probeMs = performance.now() - startMs;
     search.signal?.throwIfAborted();
     const having = (state?: Probe['state']): string[] => left.filter((each) => probes.get(each)?.state === state);
     const [chosen, ...others] = [...having('ready'), ...having('doubtful')];
     for (const [endpoint, probe] of probes) {
       if (probe.state === 'failed') search.onSkipped(endpoint, probe.reason);
-      if (probe.state === 'silent') search.onSkipped(endpoint, 'no response in time');
+      if (probe.state === 'silent') search.onSkipped(endpoint, `no response in time (${probe.steps.describe()})`);
     }
     if (chosen === undefined) return;
     left = [...others, ...having(undefined), ...having('silent')];
@@ -65,8 +72,8 @@ async function probeInTurn(
   const running: Promise<void>[] = [];
   for (const endpoint of endpoints) {
     if (signal.aborted) break;
-    probes.set(endpoint, { state: 'silent' });
-    const probed = probe(endpoint, search.credentials, signal).then((result) => {
+    const onSteps = (steps: ConnectSteps): void => void probes.set(endpoint, { state: 'silent', steps });
+    const probed = probe(endpoint, search.credentials, { signal, onSteps }).then((result) => {
       if (!signal.aborted) probes.set(endpoint, result);
       if (result.state === 'ready') over.abort();
     });
@@ -79,9 +86,9 @@ async function probeInTurn(
   return probes;
 }
 
-async function probe(endpoint: string, credentials: Credentials, signal: AbortSignal): Promise<Probe> {
+async function probe(endpoint: string, credentials: Credentials, options: FetchOptions): Promise<Probe> {
   try {
-    const response = await fetchWithCredentials(`${endpoint}/healthz`, credentials, { signal });
+    const response = await fetchWithCredentials(`${endpoint}/healthz`, credentials, options);
     // Frees the connection for the request that follows, which thus reaches the same node behind a load balancer.
     await response.arrayBuffer();
     return { state: response.status >= 500 || response.headers.get('connection') === 'close' ? 'doubtful' : 'ready' };

@@ -4,6 +4,7 @@ import { buildsOf, laggingOf } from '../client/processes.js';
 import type { Evidence } from './evidence.js';
 import { error, findingsOfWarnings, unknown, warning, type Finding } from './finding.js';
 import type { ClockReading } from './read-directly.js';
+import { actionForSlowStep, checkSlowSteps } from './slow-steps.js';
 import { RESTORE_SERVICE } from './standby-checks.js';
 import { REPAIR_STORE } from './storage-checks.js';
 
@@ -22,7 +23,7 @@ export function checkEndpoints({ visits, failures }: Evidence): Finding[] {
     return (visits.length === 0 ? error : warning)(
       [],
       message.includes(endpoint) ? message : `${endpoint}: ${message}`,
-      endpointAction(failure),
+      (failure.isRunning ? null : actionForSlowStep(failure.slowest)) ?? endpointAction(failure),
     );
   });
   const clusters = new Set(visits.map(({ status }) => status.clusterId));
@@ -31,7 +32,7 @@ export function checkEndpoints({ visits, failures }: Evidence): Finding[] {
     findings.push(
       error([], 'the endpoints belong to different clusters', 'List the nodes of one cluster in --endpoints.'),
     );
-  return findings;
+  return [...findings, ...checkSlowSteps(visits)];
 }
 
 function endpointAction({

@@ -1,4 +1,5 @@
 import type { MemberHealth, StatusResult } from '@latchkey/contracts';
+import type { ConnectSteps, TimedStep } from '@latchkey/network';
 import type { HttpOptions } from '../client/http-client.js';
 import { oncePerNode } from '../client/processes.js';
 import { readinessOf } from '../client/readiness.js';
@@ -16,6 +17,8 @@ type Visit = {
   readonly members: readonly MemberHealth[];
   readonly nodes: readonly NodeEvidence[];
   readonly clock: ClockReading | null;
+  /** The slowest step of the first request. */
+  readonly slowest?: TimedStep | undefined;
 };
 
 type FailedVisit = {
@@ -26,6 +29,7 @@ type FailedVisit = {
   /** The reason that its `/readyz` gives. */
   readonly notReady: string | null;
   readonly isStandby?: boolean;
+  readonly slowest?: TimedStep | undefined;
 };
 
 /** Everything that the checks work from. */
@@ -53,7 +57,11 @@ export async function collectEvidence(options: HttpOptions): Promise<Evidence> {
 }
 
 async function tryVisit(endpoint: string, options: HttpOptions): Promise<Visit | FailedVisit> {
-  const asked = readinessOf(endpoint, options).catch(() => null);
+  let steps: ConnectSteps | undefined;
+  let slowest: TimedStep | undefined;
+  const asked = readinessOf(endpoint, options, { onSteps: (started) => (steps = started) })
+    .catch(() => null)
+    .finally(() => (slowest = steps?.slowest));
   try {
     const [{ node, clock }, members] = await Promise.all([
       readDirectly(endpoint, options),
@@ -65,11 +73,12 @@ async function tryVisit(endpoint: string, options: HttpOptions): Promise<Visit |
       status: node.status,
       members,
       clock,
+      slowest,
       nodes: [node, ...members.flatMap(({ report }) => report ?? [])],
     };
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error;
     const readiness = await asked;
-    return { endpoint, error, isRunning: readiness !== null, notReady: null, ...readiness };
+    return { endpoint, error, slowest, isRunning: readiness !== null, notReady: null, ...readiness };
   }
 }

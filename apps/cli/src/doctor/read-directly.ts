@@ -12,6 +12,8 @@ export type NodeEvidence = {
   };
   readonly notReady: string | null;
   readonly disk: Omit<DiskLatency, 'maxMs'> | null;
+  /** Why the request for its metrics got no response. */
+  readonly metricsFailure?: string | undefined;
   /** A number if the node has tested its store for this diagnosis. */
   readonly writeTestAgeMs?: number | null;
 };
@@ -38,16 +40,20 @@ export async function readDirectly(
 
   const startMs = Date.now();
   const signal = AbortSignal.timeout(options.timeoutMs);
+  let metricsFailure: string | undefined;
   // A proxy may well hide this route.
   const metrics = await fetchWithCredentials(`${endpoint}/metrics`, options.credentials?.() ?? {}, { signal }).catch(
-    () => null,
+    (error: unknown) => {
+      metricsFailure = messageOf(error);
+      return null;
+    },
   );
   const halfTripMs = (Date.now() - startMs) / 2;
   const dateMs = Date.parse(metrics?.ok === true ? (metrics.headers.get('date') ?? '') : '');
   const offsetMs = dateMs + HALF_DATE_STEP_MS - (startMs + halfTripMs);
   const id = status.standby === undefined ? status.nodeId : endpoint;
   return {
-    node: { status, notReady, disk: diskOfMetrics((await metrics?.text().catch(() => '')) ?? '') },
+    node: { status, notReady, metricsFailure, disk: diskOfMetrics((await metrics?.text().catch(() => '')) ?? '') },
     clock: Number.isNaN(dateMs) ? null : { id, offsetMs, errorMs: HALF_DATE_STEP_MS + halfTripMs },
   };
 }

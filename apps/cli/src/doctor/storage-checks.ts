@@ -15,7 +15,7 @@ const REPAIR_DATABASE =
   'Check that the database runs, accepts the role and password in LATCHKEY_DATABASE_URL, and has free connections and disk space.';
 
 export function checkDisk({ nodes }: Evidence): Finding[] {
-  return nodes.flatMap(({ status: { nodeId, storeTrouble, warnings = [], standby }, disk }) => {
+  return nodes.flatMap(({ status: { nodeId, storeTrouble, warnings = [], standby }, disk, metricsFailure }) => {
     const repair = standby === undefined ? REPAIR_STORE : REPAIR_DATABASE;
     if (typeof storeTrouble === 'string')
       return error([nodeId], `${nodeId} cannot use its store: ${storeTrouble}`, repair);
@@ -28,6 +28,12 @@ export function checkDisk({ nodes }: Evidence): Finding[] {
         failure.code === 'STORE_CORRUPT'
           ? 'Check its disk. A node with peers rejoins by itself. For a single node, take a backup before it stops, and restore that. If the backup fails, keep the node running and see docs/operate/troubleshooting/node-warnings.md#store_corrupt.'
           : repair,
+      );
+    if (metricsFailure !== undefined)
+      return unknown(
+        [nodeId],
+        `the metrics of ${nodeId} cannot be read: ${metricsFailure}`,
+        'Check the network to the node, or raise --timeout.',
       );
     if (disk === null)
       return unknown([nodeId], `the metrics of ${nodeId} cannot be read`, 'Allow /metrics in the proxy.');

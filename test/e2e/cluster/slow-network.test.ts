@@ -1,0 +1,64 @@
+import dns from 'node:dns';
+import type { AddressInfo } from 'node:net';
+import { connect } from '@latchkey/sdk';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
+import { callCli } from '../../support/in-process-cli.js';
+import { slowLinkTo } from '../../support/slow-link.js';
+import { loopbackServer } from '../../support/tcp-proxy.js';
+
+let node: MemoryNode;
+let port: number;
+beforeAll(async () => {
+  node = await startMemoryNode();
+  port = Number(new URL(node.url).port);
+});
+afterAll(() => node.stop());
+
+/** Resolves every name to loopback, after the delay. Returns the names that were looked up. */
+function slowResolver(delayMs: number): unknown[] {
+  const hosts: unknown[] = [];
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation((...[host, , respond]: unknown[]) => {
+    hosts.push(host);
+    setTimeout(() => (respond as Function)(null, [{ address: '127.0.0.1', family: 4 }]), delayMs).unref();
+  });
+  onTestFinished(() => spy.mockRestore());
+  return hosts;
+}
+
+it('connects in three round trips after those of TCP: the upgrade, the login and the session', async () => {
+  const link = await slowLinkTo(port, { delayMs: 300 });
+  await using _client = await connect({ endpoints: [link.url] });
+  expect(link.roundTrips[0]).toBe(3);
+});
+
+it('connects after a single slow look-up', async () => {
+  const hosts = slowResolver(1_500);
+  await using _client = await connect({ endpoints: [`http://sdk.test:${port}`] });
+  expect(hosts).toEqual(['sdk.test']);
+});
+
+it('lets doctor name a slow look-up that succeeds', async () => {
+  slowResolver(1_000);
+  const { stdout } = await callCli([`http://doctor.test:${port}`], ['doctor']);
+  expect(stdout).toMatch(/responds, but the DNS look-up took \d+ ms.*\n.*name servers/);
+  expect(stdout).not.toContain('proxy');
+});
+
+it.each([
+  ['the DNS look-up', 'http://hung.test', 'name servers'],
+  ['the TLS handshake', 'https://127.0.0.1', 'packet loss'],
+  ['a response', 'http://127.0.0.1', 'Start the node'],
+])('names %s in the time-outs of the SDK and the CLI', async (step, host, action) => {
+  const silent = (await loopbackServer()).on('connection', (socket) => socket.resume().on('error', () => undefined));
+  onTestFinished(() => void silent.close());
+  slowResolver(600_000);
+  const endpoints = [`${host}:${(silent.address() as AddressInfo).port}`];
+  const [failure, doctor, write] = await Promise.all([
+    connect({ endpoints, requestTimeoutMs: 2_000 }).catch(String),
+    callCli(endpoints, ['doctor', '--timeout', '2s']),
+    callCli(endpoints, ['transfer-leader', '--timeout', '2s']),
+  ]);
+  for (const text of [failure, doctor.stdout, write.stderr]) expect(text).toContain(`waiting for ${step}`);
+  expect(doctor.stdout).toContain(action);
+});
