@@ -15,6 +15,7 @@ import http.client
 import json
 import logging
 import os
+import queue
 import random
 import socket
 import ssl
@@ -24,7 +25,7 @@ import uuid
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Callable
-from urllib.parse import quote, urlencode, urlsplit
+from urllib.parse import SplitResult, quote, urlencode, urlsplit
 
 log = logging.getLogger("latchkey")
 OnChange = Callable[[Any], object]
@@ -35,6 +36,8 @@ MAX_WAIT = 24 * 3600  # the same for a node before 0.4, which cannot keep a queu
 RETRY_PAUSE = 0.1
 REFUSED_PAUSE = 5.0
 STREAM_SILENCE = 35.0  # a node writes to every stream at least every 15 s
+SLOWEST_STEP = 30.0  # of an attempt that continues while another node is tried
+FRESH_ADDRESS_WAIT = 0.2  # a slower DNS look-up only serves later requests
 
 
 def now() -> float:
@@ -349,25 +352,29 @@ class _Lease:
         while not self._ended.wait(max(0, self._deadline - now() - self._ttl * 2 / 3, self._ttl / 20)):
             if not self.is_alive():  # also in a forked child, where gevent's threads live on
                 return
-            with self._mutex:
-                holding, abandoned = list(self._locks.values()), list(self._abandoned)
-            try:
-                body = {"holding": [lock.fencing_token for lock in holding]}
-                sent, renewed = self._nodes.call(self._deadline, "PUT", f"/v1/leases/{self._id}/keepalive", body)
-            except LatchkeyError as error:
-                if not self._ended.is_set() and not self.is_inherited():
-                    log.warning("the lease was not renewed, so its locks are lost: %s", error)
-                return self._end()
-            with self._mutex:
-                if self.is_alive():
-                    deadline, self._wall_deadline = self._deadlines_of(sent, renewed)
-                    self._deadline = max(self._deadline, deadline)
-            for lock in holding:
-                if lock.fencing_token in renewed["lost"]:
-                    lock.lost.set()
-            for name, caller in abandoned:
-                with suppress(LatchkeyError):
-                    self._release(name, caller, until=now())
+            # A slow response must not hold up the next renewal.
+            _in_background(self._renew_once).wait(self._ttl / 4)
+
+    def _renew_once(self) -> None:
+        with self._mutex:
+            holding, abandoned = list(self._locks.values()), list(self._abandoned)
+        try:
+            body = {"holding": [lock.fencing_token for lock in holding]}
+            sent, renewed = self._nodes.call(lambda: self._deadline, "PUT", f"/v1/leases/{self._id}/keepalive", body)
+        except LatchkeyError as error:
+            if not self._ended.is_set() and not self.is_inherited():
+                log.warning("the lease was not renewed, so its locks are lost: %s", error)
+            return self._end()
+        with self._mutex:
+            deadline, wall_deadline = self._deadlines_of(sent, renewed)
+            if self.is_alive() and deadline >= self._deadline:
+                self._deadline, self._wall_deadline = deadline, wall_deadline
+        for lock in holding:
+            if lock.fencing_token in renewed["lost"]:
+                lock.lost.set()
+        for name, caller in abandoned:
+            with suppress(LatchkeyError):
+                self._release(name, caller, until=now())
 
     def _watch_deadline(self) -> None:
         while self.is_alive():
@@ -454,6 +461,47 @@ class LiveSetting:
                 log.exception("on_change of the setting %r failed", self._key)
 
 
+class _Attempt:
+    """One request to one node. A patient one belongs to `_Nodes.call`, and continues when the client moves on."""
+
+    def __init__(self, turn: int, *, is_patient: bool) -> None:
+        self.turn, self.is_patient, self.is_cancelled = turn, is_patient, False
+        self.step = "the DNS look-up"
+        self.started = now()
+        self.sent: _Times = now(), time.time()
+
+
+class _Resolver:
+    """Runs one look-up of a host at a time, and uses its previous addresses while the name servers are slow or down."""
+
+    def __init__(self, host: str) -> None:
+        self._host = host
+        self._addresses: list[str] = []
+        self._error = ""
+        self._mutex = threading.Lock()
+        self._done: threading.Event | None = None
+
+    def start(self, *, again: bool) -> threading.Event:
+        with self._mutex:
+            if self._done is None or (again and self._done.is_set()):
+                self._done = _in_background(self._look_up)
+            return self._done
+
+    def addresses(self) -> list[str]:
+        self.start(again=True).wait(FRESH_ADDRESS_WAIT if self._addresses else None)
+        if addresses := self._addresses:
+            return addresses
+        raise socket.gaierror(self._error)
+
+    def _look_up(self) -> None:
+        try:
+            self._addresses = [str(each[4][0]) for each in socket.getaddrinfo(self._host, None, 0, socket.SOCK_STREAM)]
+        except (OSError, ValueError) as error:
+            self._error = str(error)
+            if getattr(error, "errno", None) != socket.EAI_AGAIN:
+                self._addresses = []
+
+
 class _Nodes:
     """Sends all requests to one node, and moves to the next when that one fails."""
 
@@ -467,12 +515,16 @@ class _Nodes:
             raise ValueError("the token has a line break or another character that a header cannot carry")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
         self._ssl_context, self._attempt_timeout = ssl_context, attempt_timeout
+        if ssl_context is None and any(url.scheme == "https" for url in self._urls):
+            self._ssl_context = ssl.create_default_context()
         self._turn = 0
+        self._latency = 0.0  # how long the latest successful attempt of `call` took
         self._reset()
 
     def _reset(self) -> None:
         self._mutex = threading.Lock()
-        self._sockets: set[socket.socket] = set()
+        self._sockets: dict[socket.socket, _Attempt] = {}
+        self._resolvers = {url: _Resolver(url.hostname or "") for url in self._urls}
         self._pid: int | None = os.getpid()
         self.closed = threading.Event()
 
@@ -490,8 +542,7 @@ class _Nodes:
     def disown(self) -> None:
         """Closes a forked child's copies of the sockets. A shutdown would also end the parent's requests."""
         sockets = self._sockets
-        self._mutex, self._sockets, self._pid = threading.Lock(), set(), None
-        self._turn += len(self._urls)  # stops a request that is still connecting
+        self._mutex, self._sockets, self._pid = threading.Lock(), {}, None
         for sock in sockets:
             with suppress(OSError):
                 os.close(sock.detach())
@@ -503,18 +554,64 @@ class _Nodes:
             raise LatchkeyError("CLIENT_CLOSED", "the client is closed")
 
     def call(
-        self, until: float, method: str, path: str, body: object = None, headers: Mapping[str, str] = {}
+        self,
+        until: float | Callable[[], float],
+        method: str,
+        path: str,
+        body: object = None,
+        headers: Mapping[str, str] = {},
     ) -> tuple[_Times, Any]:
-        """Repeats a request that is safe to repeat. Returns when its successful attempt was sent, and the result."""
-        while True:
-            sent = now(), time.time()
+        """Repeats a request that is safe to repeat. Returns when its successful attempt was sent, and the result.
+
+        After a short silence the next node is tried as well. The first attempt continues, as all may be that slow.
+        """
+        outcomes: queue.Queue[tuple[_Attempt, Any]] = queue.Queue()
+        running: list[_Attempt] = []
+
+        def run(attempt: _Attempt) -> None:
             try:
-                return sent, self.attempt(method, path, body, 0, headers)
-            except LatchkeyError as error:
-                self.pause_or_raise(error, until)
+                with self.open(method, path, body, headers, SLOWEST_STEP, attempt) as response:
+                    outcome = json.load(response)
+            except Exception as error:
+                outcome = error
+            outcomes.put((attempt, outcome))
+
+        turn, next_at, earliest_end = -1, now(), now() + self._patience()
+        try:
+            while True:
+                self.check_usable()
+                end = until() if callable(until) else until
+                if not running or next_at <= now() < end:
+                    turn, next_at = max(self._turn, turn + 1 if running else 0), now() + self._attempt_timeout
+                    running.append(_Attempt(turn, is_patient=True))
+                    _in_background(run, running[-1])
+                elif now() >= max(end, earliest_end):
+                    self._move_on(running[0].turn)
+                    message = f"{self._url_of(running[0]).netloc} timed out while waiting for {running[0].step}"
+                    raise LatchkeyError("UNAVAILABLE", message, "onlyIfIdempotent")
+                try:
+                    wake_at = next_at if max(now(), next_at) < end else max(end, earliest_end)
+                    attempt, outcome = outcomes.get(timeout=max(0, wake_at - now()))
+                except queue.Empty:
+                    continue
+                running.remove(attempt)
+                if not isinstance(outcome, Exception):
+                    self._latency = now() - attempt.started
+                    self._move_to(attempt.turn)
+                    return attempt.sent, outcome
+                if not isinstance(outcome, LatchkeyError):
+                    raise outcome
+                self.pause_or_raise(outcome, float("inf") if running else end)
+                # A node that still has an attempt is asked again only after another silence.
+                if attempt.turn == turn and all((turn + 1 - each.turn) % len(self._urls) for each in running):
+                    next_at = now()
+        finally:
+            for attempt in running:
+                attempt.is_cancelled = True
+            self._interrupt()
 
     def attempt(self, method: str, path: str, body: object, wait: float, headers: Mapping[str, str] = {}) -> Any:
-        with self.open(method, path, body, headers, wait + self._attempt_timeout) as response:
+        with self.open(method, path, body, headers, wait + self._patience()) as response:
             return json.load(response)
 
     def pause_or_raise(self, error: LatchkeyError, until: float) -> None:
@@ -525,23 +622,30 @@ class _Nodes:
 
     @contextmanager
     def open(
-        self, method: str, path: str, body: object, headers: Mapping[str, str], timeout: float
+        self,
+        method: str,
+        path: str,
+        body: object,
+        headers: Mapping[str, str],
+        timeout: float,
+        attempt: _Attempt | None = None,
     ) -> Iterator[http.client.HTTPResponse]:
         self.check_usable()
-        turn, sock = self._turn, None
-        url = self._urls[turn % len(self._urls)]
+        attempt = attempt or _Attempt(self._turn, is_patient=False)
+        turn, url, sock = attempt.turn, self._url_of(attempt), None
         connection = (
-            http.client.HTTPSConnection(url.netloc, timeout=self._attempt_timeout, context=self._ssl_context)
+            http.client.HTTPSConnection(url.netloc, context=self._ssl_context)
             if url.scheme == "https"
-            else http.client.HTTPConnection(url.netloc, timeout=self._attempt_timeout)
+            else http.client.HTTPConnection(url.netloc)
         )
         try:
-            connection.connect()
+            self._connect(connection, attempt)
             with self._mutex:
-                if turn != self._turn:
+                if self._is_unwanted(attempt):
                     raise ConnectionError("the client has moved to another node")
                 sock = connection.sock
-                self._sockets.add(sock)
+                self._sockets[sock] = attempt
+            attempt.step, attempt.sent = "a response", (now(), time.time())
             sock.settimeout(timeout)
             data = None if body is None else json.dumps(body).encode()
             connection.request(method, url.path.rstrip("/") + path, data, {**self._headers, **headers})
@@ -554,26 +658,85 @@ class _Nodes:
                 self._move_on(turn)
             raise
         except (OSError, ValueError, http.client.HTTPException) as error:  # ValueError: a proxy's page instead of JSON
-            self._move_on(turn)
+            if not attempt.is_cancelled:
+                self._move_on(turn)
             retry = "safe" if sock is None else "onlyIfIdempotent"
-            raise LatchkeyError("UNAVAILABLE", f"{url.netloc} failed: {error!r}", retry) from error
+            message = f"{url.netloc} failed: {error!r}, while waiting for {attempt.step}"
+            raise LatchkeyError("UNAVAILABLE", message, retry) from error
         finally:
             with self._mutex:
-                self._sockets -= {sock}
+                self._sockets.pop(sock, None)
             connection.close()
 
     def close(self) -> None:
         self.closed.set()
-        self._move_on(None)
+        self._interrupt()
 
-    def _move_on(self, turn: int | None) -> None:
+    def _connect(self, connection: http.client.HTTPConnection, attempt: _Attempt) -> None:
+        url = self._url_of(attempt)
+        for other in self._resolvers.keys() - {url}:
+            self._resolvers[other].start(again=False)  # so that a failover does not depend on the name servers
+        addresses = self._resolvers[url].addresses()
+        attempt.step = "the TCP connection"
+        timeout = SLOWEST_STEP if attempt.is_patient else self._patience()
+        for address in addresses[:-1]:
+            with suppress(OSError):
+                connection.sock = socket.create_connection((address, connection.port), self._patience())
+                break
+        else:
+            connection.sock = socket.create_connection((addresses[-1], connection.port), timeout)
+        connection.sock.settimeout(timeout)
+        connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if url.scheme == "https" and self._ssl_context is not None:
+            attempt.step = "the TLS handshake"
+            connection.sock = self._ssl_context.wrap_socket(connection.sock, server_hostname=connection.host)
+
+    def _url_of(self, attempt: _Attempt) -> SplitResult:
+        return self._urls[attempt.turn % len(self._urls)]
+
+    def _patience(self) -> float:
+        """The limit of a wait or stream, which runs at one node only. It grows with the delay that `call` has seen."""
+        return self._attempt_timeout + self._latency
+
+    def _move_on(self, turn: int) -> None:
+        if turn == self._turn:
+            self._move_to(turn + 1)
+
+    def _move_to(self, turn: int) -> None:
         """Also interrupts the waits and streams at the old node, which would not notice by themselves that it hangs."""
         with self._mutex:
-            if turn in (None, self._turn):
-                self._turn += 1
-                for sock in self._sockets:
+            self._turn = max(self._turn, turn)
+        self._interrupt()
+
+    def _is_unwanted(self, attempt: _Attempt) -> bool:
+        is_left = attempt.is_cancelled if attempt.is_patient else attempt.turn != self._turn
+        return is_left or self.closed.is_set() or self.is_inherited()
+
+    def _interrupt(self) -> None:
+        if self.is_inherited():  # the sockets are the parent's
+            return
+        with self._mutex:
+            for sock, attempt in self._sockets.items():
+                if self._is_unwanted(attempt):
                     with suppress(OSError):
                         socket.socket.shutdown(sock, socket.SHUT_RDWR)  # below TLS, which is not thread-safe
+
+
+def _in_background(task: Callable[..., None], *arguments: object) -> threading.Event:
+    """Returns an event that is set when the task has ended."""
+    done = threading.Event()
+
+    def run() -> None:
+        try:
+            task(*arguments)
+        finally:
+            done.set()
+
+    try:
+        threading.Thread(target=run, name="latchkey-request", daemon=True).start()
+    except RuntimeError:  # Python 3.12 starts no thread in an `atexit` handler
+        run()
+    return done
 
 
 def _lock_path(name: str, action: str) -> str:

@@ -3,6 +3,7 @@
 import json
 import multiprocessing
 import os
+import socket
 import sys
 import threading
 import time
@@ -108,6 +109,17 @@ def suspend(tag, name, system):
         time.clock_gettime = lambda clock: read_clock(clock) + (3600 if clock == running else 0)
         time.time = lambda: read_wall() + (3600 if running is None else 0)
         say(f"{tag} sees lost={lock.lost.is_set()}")
+
+
+def slow_dns(tag, seconds):
+    look_up = socket.getaddrinfo
+
+    def slowly(host, *rest):
+        time.sleep(seconds if host == "localhost" else 0)
+        return look_up(host, *rest)
+
+    socket.getaddrinfo = slowly
+    say(f"{tag} is slow")
 
 
 def run(command, tag, *arguments):

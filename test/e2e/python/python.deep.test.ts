@@ -7,6 +7,7 @@ import { freePorts } from '../../support/launcher/free-ports.js';
 import { Program } from '../../support/launcher/program.js';
 import { ROOT } from '../../support/package-install.js';
 import { scratchDirectory } from '../../support/scratch.js';
+import { slowLinkTo } from '../../support/slow-link.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 
@@ -146,6 +147,23 @@ describe('the Python example, on other hosts', () => {
     await haproxy.printed(/( 504 .*acquire[^]*){4}/);
     await holder.release();
     expect(await python.tokenOf('first')).toBe(entry?.fencingToken);
+  });
+
+  it('takes a lock, keeps it and follows a setting over a slow link, also when DNS then hangs', async () => {
+    // A fifth of the TTL, after which the next attempt starts, is 1.6 s.
+    const link = await slowLinkTo(cluster.clientPort(await cluster.follower()), { delayMs: 1_000 });
+    const python = driver(2 * SHORT_TTL_SECONDS, [link.url.replace('127.0.0.1', 'localhost')]);
+    python.send('live', 'pace', 'slow', 'pace');
+    python.send('hold', 'far', 'far');
+    await python.tokenOf('far');
+    python.send('slow_dns', 'dns', 600);
+    // Each renewal opens at most two connections, so these span more than a TTL.
+    const { connectionCount } = link;
+    await expect.poll(() => link.connectionCount).toBeGreaterThan(connectionCount + 10);
+    await node.config('slow').set('pace', 1);
+    python.send('release', 'far');
+    await Promise.all([python.printed(/pace is 1/), python.printed(/far released/)]);
+    expect(python.stderr).toBe('');
   });
 
   it('finds a grant that a silent network lost, and leaves no entry when it gives up', async () => {
