@@ -5,6 +5,7 @@ import { EMBEDDED_STORE_MUTANTS } from './embedded-store-mutants.mjs';
 import { FENCING_MUTANTS } from './fencing-mutants.mjs';
 import { SDK_MUTANTS } from './sdk-mutants.mjs';
 import { SHUTDOWN_MUTANTS } from './shutdown-mutants.mjs';
+import { SLOW_NETWORK_MUTANTS } from './slow-network-mutants.mjs';
 import { TIMED_MUTANTS } from './timed-mutants.mjs';
 import { FRESHNESS_MUTANTS } from './freshness-mutants.mjs';
 import { JOB_MUTANTS } from './job-mutants.mjs';
@@ -26,6 +27,7 @@ export const MUTANTS = [
   ...FENCING_MUTANTS,
   ...EMBEDDED_STORE_MUTANTS,
   ...SDK_MUTANTS,
+  ...SLOW_NETWORK_MUTANTS,
   ...TIMED_MUTANTS,
   ...SHUTDOWN_MUTANTS,
   ...JOB_MUTANTS,

@@ -1,6 +1,7 @@
 import { parseFrame, type NodeAnnouncement, type RequestFrame, type ResponseFrame } from '@latchkey/contracts';
 import type { ClientConnection, ClientLink, Principal, SharedMessage } from '@latchkey/node-service';
 import type { Connection, ConnectionListener, Connector } from '@latchkey/sdk-core';
+import { Bottleneck } from '../network/bottleneck.js';
 import type { ConnectedClient, Incarnation, Visitor } from '../node/incarnation.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
 import type { EventQueue } from '../world/event-queue.js';
@@ -12,6 +13,12 @@ export type ClientNetworkRates = {
   readonly loss: number;
   /** The probability that a request frame is delayed, possibly until after its client has timed out. */
   readonly late: number;
+  /** A fixed delay in each direction, in place of the small random one. */
+  readonly latencyMs?: number;
+  /** The time for the look-up and the handshakes, before a new connection reaches its node. */
+  readonly connectMs?: number;
+  /** The bandwidth of each connection in each direction. Default: unlimited. */
+  readonly bytesPerMs?: number;
 };
 
 export type ClientNetworkWorld = {
@@ -65,6 +72,8 @@ type Ends = {
 class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Visitor {
   /** The simulated wire has no send buffer. */
   readonly unsentBytes = 0;
+  /** Grows while a frame is partly across a narrow link. During an upload, that stands for the node's pongs. */
+  receivedBytes = 0;
   isClosedByClient = false;
   relay = (pass: () => void): void => pass();
   private incarnation: Incarnation | null = null;
@@ -72,6 +81,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Vi
   /** Nothing gets through any more, in either direction. */
   private isDead = false;
   private readonly isAnnouncing: boolean;
+  private readonly bottlenecks = { atNode: new Bottleneck(), atClient: new Bottleneck() };
   private lastArrivalMs = { atNode: 0, atClient: 0 };
 
   constructor(
@@ -79,7 +89,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Vi
     private readonly ends: Ends,
   ) {
     this.isAnnouncing = world.random.chance(ANNOUNCING_SHARE);
-    this.arrive('atNode', () => this.reachNode());
+    this.arrive('atNode', () => this.reachNode(), world.rates().connectMs);
   }
 
   send(frame: RequestFrame): void {
@@ -90,7 +100,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Vi
     const isLost = random.chance(loss);
     if (!isLost || random.chance(0.5)) {
       const extraMs = random.chance(late) ? random.exponential(MEAN_LATE_MS) : 0;
-      this.arrive('atNode', () => this.relay(() => this.toNode(frame)), extraMs);
+      this.arrive('atNode', () => this.relay(() => this.toNode(frame)), extraMs + this.transferMs('atNode', frame));
     }
     if (isLost) this.die();
   }
@@ -116,7 +126,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Vi
 
   sendResponses(responses: ResponseFrame): void {
     if (responses.some(([, ok]) => ok === 1)) this.ends.node.responded(this.ends.client, this.incarnation);
-    this.toClient(() => this.ends.listener.responses(responses));
+    this.toClient(() => this.ends.listener.responses(responses), responses);
   }
 
   sendWatch(entries: Parameters<ClientLink['sendWatch']>[0]): void {
@@ -164,11 +174,11 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Vi
     incarnation.process.run(() => this.server?.receive(parsed));
   }
 
-  private toClient(deliver: () => void): void {
+  private toClient(deliver: () => void, frame?: ResponseFrame): void {
     const { random, rates } = this.world;
     if (this.isDead || this.incarnation?.process.isAlive !== true) return;
     if (!this.ends.machine.isReachable || random.chance(rates().loss)) return this.die();
-    this.relay(() => this.arrive('atClient', () => this.atClient(deliver)));
+    this.relay(() => this.arrive('atClient', () => this.atClient(deliver), this.transferMs('atClient', frame)));
   }
 
   private atClient(deliver: () => void): void {
@@ -214,7 +224,14 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Vi
     queue.schedule(arrivalMs, run);
   }
 
+  private transferMs(where: 'atNode' | 'atClient', frame: unknown): number {
+    const { queue, rates } = this.world;
+    const { bytesPerMs } = rates();
+    if (bytesPerMs === undefined) return 0;
+    return this.bottlenecks[where].pass(queue, frame, bytesPerMs, () => (this.receivedBytes += 1)) - queue.nowMs;
+  }
+
   private latencyMs(): number {
-    return this.world.random.between(LATENCY_MS.min, LATENCY_MS.max);
+    return this.world.rates().latencyMs ?? this.world.random.between(LATENCY_MS.min, LATENCY_MS.max);
   }
 }

@@ -1,3 +1,5 @@
+import { Bottleneck } from './bottleneck.js';
+
 /** How messages travel from one node to another, in this direction. */
 export type LinkBehaviour = {
   readonly latencyMs: () => number;
@@ -5,6 +7,8 @@ export type LinkBehaviour = {
   readonly duplicateRate: number;
   /** Messages may overtake each other. */
   readonly reorders: boolean;
+  /** The bandwidth of each connection in each direction. Default: unlimited. */
+  readonly bytesPerMs?: number;
 };
 
 /** One direction between two nodes. */
@@ -13,6 +17,7 @@ export class Link {
   isBlocked = false;
   /** Everything that is sent waits until this time. */
   cloggedUntilMs = 0;
+  readonly channels = { main: new Bottleneck(), bulk: new Bottleneck() };
   private lastArrivalMs = 0;
 
   arrivalMs(nowMs: number, behaviour: LinkBehaviour): number {

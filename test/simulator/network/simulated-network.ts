@@ -161,7 +161,32 @@ export class SimulatedNetwork {
     if (random.chance(duplicateRate)) this.carry({ from: from.node, to, message }, connection);
   }
 
-  private carry({ from, to, message }: MessageFact, connection: Connection): void {
+  /** The bytes that have entered narrow links. */
+  sentBytes(from: NodeId, to: NodeId, channel: 'main' | 'bulk'): number {
+    return this.link(from, to).channels[channel].byteCount;
+  }
+
+  private carry(fact: MessageFact, connection: Connection): void {
+    const { queue, behaviour } = this.world;
+    const { bytesPerMs } = behaviour();
+    if (bytesPerMs === undefined) return this.propagate(fact, connection);
+    const { from, to, message } = fact;
+    const channel = message.type === 'snapshotChunk' || message.type === 'snapshotProgress' ? 'bulk' : 'main';
+    const report = (node: NodeId, peer: NodeId, delayMs: number): void =>
+      void queue.schedule(queue.nowMs + delayMs, () => {
+        const endpoint = this.endpointFor(node, peer);
+        if (connection.isUp && this.areLinked(node, peer))
+          endpoint?.process.run(() => endpoint.handlers?.onTransfer?.(peer, channel));
+      });
+    const passedAtMs = this.link(from, to).channels[channel].pass(queue, message, bytesPerMs, () => {
+      const latencyMs = behaviour().latencyMs();
+      report(to, from, latencyMs);
+      report(from, to, 2 * latencyMs);
+    });
+    queue.schedule(passedAtMs, () => this.propagate(fact, connection), true);
+  }
+
+  private propagate({ from, to, message }: MessageFact, connection: Connection): void {
     const { queue, behaviour, onDelivered } = this.world;
     const link = this.link(from, to);
     if (link.isBlocked) return;
