@@ -200,3 +200,11 @@ describe('a node whose write does not end', () => {
     expect(node.status.role).toBe('leader');
   });
 });
+
+it('elects a sole voter whose vote takes several election timeouts to write', () => {
+  const node = new LoneNode({ voters: [N1], config: { diskStallTimeoutMs: 20 * ELECTION_TIMEOUT_MS } });
+  node.autoPersist = false;
+  for (let count = 0; count < 4; count += 1) node.timeout();
+  node.completeWrites(1);
+  expect(node.status).toMatchObject({ role: 'leader', currentTerm: 1 });
+});

@@ -16,6 +16,8 @@ type PreVoteResponse = Extract<RaftMessage, { readonly type: 'preVoteResponse' }
 
 /** No leader was heard for an election timeout, or the last election had no winner (Raft §5.2). */
 export function handleElectionTimeout(state: RaftState): void {
+  // A new term would need a new write, so a store that is slower than the timeout would never elect its only voter.
+  if (awaitsOnlyOwnVote(state)) return resetElectionTimer(state);
   const canCampaign = mayCampaign(state);
   if (canCampaign && !isDiskStalled(state) && !hasApplyBacklog(state)) {
     startPreVote(state);
@@ -134,6 +136,11 @@ function mayCampaign({ log, commitIndex, heardCommitIndex, config }: RaftState):
     if (index <= commitIndex) return false;
   }
   return false;
+}
+
+function awaitsOnlyOwnVote({ role, durability, log, config }: RaftState): boolean {
+  const isWritingVote = role === 'candidate' && durability.hardStateWrite !== null;
+  return isWritingVote && hasQuorum(log.membership, (voter) => voter === config.nodeId);
 }
 
 function startPreVote(state: RaftState): void {
