@@ -38,6 +38,13 @@ export const CLAIM_MUTANTS = [
     replace: "leader.readRound.claim = 'confirmed'; leader.readRound.readers.push(...leader.waitingReads.splice(0));",
   },
   {
+    id: 'confirmation-serves-later-rounds',
+    breaks: 'a read relies on a confirmation from before it arrived (FAILURE-MODES 22)',
+    ...READS,
+    find: 'earlier.round > round',
+    replace: 'false',
+  },
+  {
     id: 'confirmation-of-another-term',
     breaks: 'a read relies on a confirmation from before it arrived (FAILURE-MODES 22)',
     ...READS,

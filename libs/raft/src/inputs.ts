@@ -15,7 +15,12 @@ export type Input =
   | { readonly type: 'persisted'; readonly persistId: PersistId }
   /** The driver's state machine has applied everything up to and including `index`. */
   | { readonly type: 'applied'; readonly index: LogIndex }
-  | { readonly type: 'read'; readonly readId: ReadId }
+  | {
+      readonly type: 'read';
+      readonly readId: ReadId;
+      /** A sole voter may ask its store again while a confirmation is in flight. */
+      readonly mayOverlap?: boolean;
+    }
   /** The result of the effect `confirmClaim` with the same fields. */
   | { readonly type: 'claimConfirmed'; readonly term: Term; readonly round: number }
   /**

@@ -120,7 +120,7 @@ export class RaftNode {
       case 'applied':
         return this.applied(input.index);
       case 'read':
-        return handleRead(state, input.readId);
+        return handleRead(state, input.readId, input.mayOverlap === true);
       case 'claimConfirmed':
         return handleClaimConfirmed(state, input);
       case 'commitNoticesWanted':

@@ -125,6 +125,8 @@ export type LeaderState = {
   /** Reads that wait for the next round. */
   waitingReads: Reader[];
   readRound: ReadRound | null;
+  /** The rounds of a sole voter that still wait for its store while a later one has begun, oldest first. */
+  readonly earlierRounds: ReadRound[];
   /** The leadership transfer in progress. Proposals are refused meanwhile. */
   transfer: LeadershipTransfer | null;
   /** The earliest time at which a heartbeat may be due. */

@@ -34,8 +34,9 @@ type ReadIndexRefused = Extract<RaftMessage, { readonly type: 'readIndexRefused'
 /**
  * Starts a local read. A leader serves it, a follower forwards it to its leader, and a node without a leader fails it.
  */
-export function handleRead(state: RaftState, readId: ReadId): void {
+export function handleRead(state: RaftState, readId: ReadId, mayOverlap: boolean): void {
   if (state.leader !== null) {
+    if (mayOverlap) setRoundAside(state, state.leader);
     addReader(state, state.leader, { readId, from: null });
   } else if (state.leaderId === null || state.forwardedReads.size >= MAX_PENDING_READS) {
     state.output.add({ type: 'failRead', readId });
@@ -98,10 +99,15 @@ export function finishReadRound(state: RaftState, leader: LeaderState): void {
   startReadRound(state, leader);
 }
 
-/** Each term counts its rounds from the start, so a confirmation is valid only for its own term and round. */
+/** Each term counts its rounds from the start, so a confirmation is valid only in its term, and for no later round. */
 export function handleClaimConfirmed(state: RaftState, { term, round }: ClaimConfirmed): void {
   const { leader } = state;
-  if (term !== state.currentTerm || leader?.readRound?.round !== round) return;
+  if (term !== state.currentTerm || leader === null) return;
+  const { earlierRounds } = leader;
+  const laterAt = earlierRounds.findIndex((earlier) => earlier.round > round);
+  for (const { readers, readIndex } of earlierRounds.splice(0, laterAt < 0 ? Infinity : laterAt))
+    for (const reader of readers) answer(state, leader, reader, readIndex);
+  if (leader.readRound?.round !== round) return;
   leader.readRound.claim = 'confirmed';
   finishReadRound(state, leader);
 }
@@ -120,7 +126,8 @@ export function confirmerLost(state: RaftState, leader: LeaderState, progress: P
 
 /** Fails all pending reads when the leader steps down, because it can no longer confirm them. */
 export function failLeaderReads(state: RaftState, leader: LeaderState): void {
-  const readers = [...(leader.readRound?.readers ?? []), ...leader.waitingReads];
+  const earlier = leader.earlierRounds.splice(0).flatMap((round) => round.readers);
+  const readers = [...earlier, ...(leader.readRound?.readers ?? []), ...leader.waitingReads];
   leader.readRound = null;
   leader.waitingReads = [];
   for (const reader of readers) refuse(state, reader);
@@ -149,6 +156,14 @@ export function forwardedReadsDeadlineMs(state: RaftState): number {
 
 function isQuorumByItself({ log, config }: RaftState): boolean {
   return hasQuorum(log.membership, (voter) => voter === config.nodeId);
+}
+
+/** The round has its quorum and lacks only the store's response, so the next one may begin. */
+function setRoundAside(state: RaftState, leader: LeaderState): void {
+  const { readRound, earlierRounds } = leader;
+  if (readRound?.claim !== 'requested' || !isQuorumByItself(state) || earlierRounds.length >= MAX_PENDING_READS) return;
+  earlierRounds.push(readRound);
+  leader.readRound = null;
 }
 
 function askStore(state: RaftState, round: ReadRound): void {

@@ -21,6 +21,17 @@ describe('reads at a leader that is a quorum by itself, FAILURE-MODES 33', () =>
     expect(storeRequests(node)).toHaveLength(2);
   });
 
+  it('may overlap, and then complete with their own confirmation or a later one', () => {
+    const node = soleVoter();
+    for (const id of [1, 2, 3, 4]) node.step({ type: 'read', readId: readId(id), mayOverlap: true });
+    expect(storeRequests(node)).toHaveLength(4);
+    node.step({ type: 'claimConfirmed', term: term(0), round: 3 });
+    for (const round of [2, 1]) node.step({ type: 'claimConfirmed', term: term(1), round });
+    expect(completed(node)).toEqual([1, 2]);
+    node.step({ type: 'claimConfirmed', term: term(1), round: 4 });
+    expect(completed(node)).toEqual([1, 2, 3, 4]);
+  });
+
   it('ignore the confirmation of another round or term', () => {
     const node = soleVoter();
     node.read(1);

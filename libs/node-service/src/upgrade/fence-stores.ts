@@ -32,6 +32,7 @@ export function fenceStores(stores: Stores, onVersion: (version: number) => void
       return version > marked ? mark(version).then(() => logStore.persist(batch)) : logStore.persist(batch);
     },
     ...(logStore.confirmClaim && { confirmClaim: logStore.confirmClaim.bind(logStore) }),
+    overlapsConfirmations: logStore.overlapsConfirmations === true,
     close: () => logStore.close(),
   };
   const { identity, verifier } = stores;

@@ -58,6 +58,7 @@ export function becomeLeader(state: RaftState, firstIndexOfTerm: LogIndex): Lead
     confirmRound: 0,
     waitingReads: [],
     readRound: null,
+    earlierRounds: [],
     transfer: null,
     heartbeatDueMs: nowMs + config.heartbeatIntervalMs,
     quorumCheckDueMs: nowMs + config.electionTimeoutMs,

@@ -291,8 +291,8 @@ export class ReplicaDriver<Outcome> {
     const nowMs = this.options.clock.nowMs();
     // Tick after the messages: one that queued up while the process was busy may show that the leader is alive.
     if (run.core.nextDeadlineMs() <= nowMs) this.step({ type: 'tick' });
-    const readId = this.parts.reads.begin(nowMs);
-    if (readId !== null) this.step({ type: 'read', readId });
+    const readId = this.parts.reads.begin(nowMs, run.mayOverlapReads);
+    if (readId !== null) this.step({ type: 'read', readId, mayOverlap: run.mayOverlapReads });
     this.checkpoints?.tellCore(({ from, term, staging }) =>
       this.step({ type: 'snapshotReceived', from, term, snapshot: staging.snapshot }),
     );

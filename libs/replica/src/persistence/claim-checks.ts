@@ -19,10 +19,16 @@ export class ClaimChecks {
   private hasWritten = false;
   private isIdleCheckPending = false;
   private isClosed = false;
+  private confirmingCount = 0;
   private confirming: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: ClaimChecksOptions) {
     this.timer = this.checkLater();
+  }
+
+  /** A confirmation is in flight, and another need not wait for it. */
+  get mayOverlap(): boolean {
+    return this.confirmingCount > 0 && this.options.logStore.overlapsConfirmations === true;
   }
 
   /** A write succeeded, which also checked the claim. */
@@ -34,18 +40,22 @@ export class ClaimChecks {
   confirm(onConfirmed: () => void): void {
     const { logStore, onFailed } = this.options;
     if (logStore.confirmClaim === undefined) return this.queueEmptyWrite(onConfirmed);
-    this.confirming = this.confirming.then(async () => {
+    const ask = async (): Promise<void> => {
       if (this.isClosed) return;
+      this.confirmingCount += 1;
       try {
         await logStore.confirmClaim?.();
         onConfirmed();
       } catch (error) {
         if (!this.isClosed) onFailed(error);
       }
-    });
+      this.confirmingCount -= 1;
+    };
+    const early = logStore.overlapsConfirmations === true ? Promise.resolve().then(ask) : null;
+    this.confirming = this.confirming.then(() => early ?? ask());
   }
 
-  /** Resolves when the confirmation in flight has ended. */
+  /** Resolves when the confirmations in flight have ended. */
   close(): Promise<void> {
     this.isClosed = true;
     this.timer.cancel();
@@ -56,7 +66,10 @@ export class ClaimChecks {
   private checkLater(): Timer {
     return this.options.clock.setTimer(CLAIM_CHECK_INTERVAL_MS, () => {
       this.timer = this.checkLater();
-      const isKnown = this.hasWritten || this.isIdleCheckPending;
+      const { logStore, persists } = this.options;
+      // On a store that can be slow for long, a check behind each write would double the time of the next.
+      const isBeingChecked = this.isIdleCheckPending || (persists.isWriting && logStore.overlapsConfirmations === true);
+      const isKnown = this.hasWritten || isBeingChecked;
       this.hasWritten = false;
       if (isKnown) return;
       this.isIdleCheckPending = true;

@@ -54,6 +54,10 @@ export class PersistPipeline {
     return this.waiting.reduce((sum, next) => sum + ('run' in next ? 0 : next.byteCount), 0);
   }
 
+  get isWriting(): boolean {
+    return this.inFlight !== null;
+  }
+
   /** Queues the effect. Nothing is written until `startNext`. */
   add(effect: PersistEffect): void {
     if (this.closed) return;

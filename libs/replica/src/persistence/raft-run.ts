@@ -93,6 +93,10 @@ export class RaftRun {
     this.outbox.send(effect);
   }
 
+  get mayOverlapReads(): boolean {
+    return this.claim.mayOverlap;
+  }
+
   confirmClaim(effect: ConfirmClaimEffect): void {
     this.claim.confirm(() => this.options.onClaimConfirmed(this, effect));
   }

@@ -52,6 +52,8 @@ export interface LogStore {
    * @throws LogStoreError `fenced` if another process has claimed the store; otherwise as `persist` does
    */
   confirmClaim?(): Promise<void>;
+  /** Allows calls of `confirmClaim` to overlap, so that on a slow store a renewal need not wait for an earlier one. */
+  readonly overlapsConfirmations?: boolean;
   /**
    * Durably marks the store so that builds which do not support this cluster version refuse to load it. Idempotent. Only
    * needed by a store that Latchkey 0.1 can open: later builds stop by themselves. @throws LogStoreError as `persist` does

@@ -24,6 +24,11 @@ export type ReadRoundsOptions = {
   readonly firstReadId: number;
 };
 
+type Attempt = { readonly readId: ReadId; readonly waiters: readonly ReadWaiter[] };
+
+/** Further callers share the attempt that starts when one of these has ended. */
+const MAX_ATTEMPTS_IN_FLIGHT = 4_096;
+
 /**
  * Batches linearizable reads (ReadIndex, Raft thesis §6.4): all waiting callers share one attempt. A caller that
  * arrives during an attempt joins the next, because the confirmation must begin after the call. Each attempt has its
@@ -31,7 +36,7 @@ export type ReadRoundsOptions = {
  */
 export class ReadRounds {
   private waiting: ReadWaiter[] = [];
-  private inFlight: { readonly readId: ReadId; readonly waiters: readonly ReadWaiter[] } | null = null;
+  private inFlight: Attempt[] = [];
   private lastReadId: number;
   private retryAtMs = 0;
   private deadlineBoundMs = Infinity;
@@ -41,7 +46,7 @@ export class ReadRounds {
   }
 
   nextDeadlineMs(): number {
-    const retryMs = this.inFlight === null && this.waiting.length > 0 ? this.retryAtMs : Infinity;
+    const retryMs = this.inFlight.length === 0 && this.waiting.length > 0 ? this.retryAtMs : Infinity;
     return Math.min(retryMs, this.deadlineBoundMs);
   }
 
@@ -54,30 +59,32 @@ export class ReadRounds {
     this.waiting.push(waiter);
   }
 
-  /** Starts an attempt for all waiting callers and returns its id; null if none should start now. */
-  begin(nowMs: number): ReadId | null {
-    if (this.inFlight !== null || this.waiting.length === 0 || nowMs < this.retryAtMs) return null;
+  /**
+   * Starts an attempt for all waiting callers and returns its id; null if none should start now.
+   * @param mayOverlap the attempts in flight wait for a store that batches confirmations itself
+   */
+  begin(nowMs: number, mayOverlap: boolean = false): ReadId | null {
+    if (this.waiting.length === 0 || nowMs < this.retryAtMs) return null;
+    if (this.inFlight.length >= (mayOverlap ? MAX_ATTEMPTS_IN_FLIGHT : 1)) return null;
     this.lastReadId += 1;
     const id = readId(this.lastReadId);
-    this.inFlight = { readId: id, waiters: this.waiting };
+    this.inFlight.push({ readId: id, waiters: this.waiting });
     this.waiting = [];
     return id;
   }
 
   complete(id: ReadId, readIndex: LogIndex, view: LeaderView): void {
-    const round = this.inFlight;
-    if (round?.readId !== id) return;
-    this.inFlight = null;
-    for (const waiter of round.waiters) {
+    for (const waiter of this.take(id) ?? []) {
       if (waiter.leaderTerm === null || isLeaderOf(waiter.leaderTerm, view)) waiter.resolve(readIndex);
       else waiter.reject(noLeader());
     }
   }
 
   fail(id: ReadId, nowMs: number): void {
-    if (this.inFlight?.readId !== id) return;
+    const waiters = this.take(id);
+    if (waiters === undefined) return;
     this.retryAtMs = nowMs + this.options.retryDelayMs;
-    this.takeBack();
+    this.waiting = [...waiters, ...this.waiting];
   }
 
   leaderChanged(view: LeaderView): void {
@@ -88,12 +95,12 @@ export class ReadRounds {
       return false;
     };
     this.waiting = this.waiting.filter(stillLeads);
-    if (this.inFlight !== null) this.keepInFlight(this.inFlight.waiters.filter(stillLeads));
+    this.keepInFlight(stillLeads);
   }
 
   /** The core's run has ended, so the attempt in flight gets no result. Its callers go back to waiting. */
   coreLost(): void {
-    if (this.inFlight !== null) this.takeBack();
+    this.waiting = [...this.inFlight.splice(0).flatMap(({ waiters }) => waiters), ...this.waiting];
   }
 
   expire(nowMs: number): void {
@@ -108,7 +115,7 @@ export class ReadRounds {
       return true;
     };
     this.waiting = this.waiting.filter(isInTime);
-    if (this.inFlight !== null) this.keepInFlight(this.inFlight.waiters.filter(isInTime));
+    this.keepInFlight(isInTime);
   }
 
   failAll(error: ReplicaError): void {
@@ -120,13 +127,15 @@ export class ReadRounds {
   }
 
   /** Drops an attempt that has no callers left, so that it does not block the next. */
-  private keepInFlight(waiters: readonly ReadWaiter[]): void {
-    if (this.inFlight !== null) this.inFlight = waiters.length === 0 ? null : { ...this.inFlight, waiters };
+  private keepInFlight(isKept: (waiter: ReadWaiter) => boolean): void {
+    this.inFlight = this.inFlight
+      .map((attempt) => ({ ...attempt, waiters: attempt.waiters.filter(isKept) }))
+      .filter(({ waiters }) => waiters.length > 0);
   }
 
-  private takeBack(): void {
-    this.waiting = [...(this.inFlight?.waiters ?? []), ...this.waiting];
-    this.inFlight = null;
+  private take(id: ReadId): readonly ReadWaiter[] | undefined {
+    const at = this.inFlight.findIndex((attempt) => attempt.readId === id);
+    return at < 0 ? undefined : this.inFlight.splice(at, 1)[0]?.waiters;
   }
 }
 
