@@ -133,6 +133,7 @@ export default {
       [
         'libs/storage-postgres/',
         'libs/bytes/',
+        'libs/network/',
         'libs/replica/',
         'libs/scheduler/',
         'libs/raft/',

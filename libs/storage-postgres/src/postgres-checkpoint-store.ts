@@ -8,7 +8,7 @@ import {
   type SnapshotStaging,
 } from '@latchkey/replica';
 import type { ClientBase, QueryConfig, QueryResultRow } from 'pg';
-import { refusalOf, writeCheckpoint, type Writer } from './checkpoint/checkpoint-save.js';
+import { excuseIfReplaced, refusalOf, writeCheckpoint, type Writer } from './checkpoint/checkpoint-save.js';
 import { readRecord } from './checkpoint/checkpoint-record.js';
 import { BEGIN_VIEW, PostgresCheckpointView } from './checkpoint/checkpoint-view.js';
 import { shownAddress } from './connection/database-address.js';
@@ -241,7 +241,9 @@ export class PostgresCheckpointStore implements CheckpointStore {
           stage = 'writing';
         };
         await this.logStore.unblocked(connection, ({ client }) => work(client, writer, willWrite));
-      } catch (error) {
+      } catch (thrown) {
+        const error =
+          this.connection === null ? thrown : await excuseIfReplaced(thrown, this.connection.client, writer);
         this.connection?.destroy();
         this.connection = null;
         if (error instanceof InvariantViolation) throw error;

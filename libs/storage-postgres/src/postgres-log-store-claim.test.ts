@@ -128,3 +128,25 @@ describe.each(['write', 'confirmation'])('confirmClaim after the network has dro
     await write;
   });
 });
+
+it.for(['checkpoint', 'snapshot', 'truncation'] as const)(
+  'fences the %s of a replaced process whose successor has moved on',
+  async (call) => {
+    const options = { ...QUICK_CHECKS, url: await createDatabase() };
+    const [old, next] = [createPostgresStores(options), createPostgresStores(options)];
+    onTestFinished(async () => void (await Promise.all([old.logStore.close(), next.logStore.close()])));
+    await old.logStore.load();
+    await old.logStore.persist(append(command(1)));
+    const staging = await old.checkpoints.stageSnapshot(meta(1));
+    await next.logStore.load();
+    await next.logStore.persist(append(command(2)));
+    await next.checkpoints.save({ meta: meta(2), changes: [] });
+    await next.checkpoints.compactLog(meta(2));
+    const calls = {
+      checkpoint: () => old.checkpoints.save({ meta: meta(1), changes: [] }),
+      snapshot: () => old.checkpoints.installSnapshot({ staging, hardState: null, keepsTail: true }),
+      truncation: () => old.logStore.persist({ ...append(), truncateFrom: meta(1).index }),
+    };
+    await expect(calls[call]()).rejects.toMatchObject({ code: 'fenced' });
+  },
+);

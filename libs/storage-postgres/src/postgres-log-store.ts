@@ -12,7 +12,9 @@ import { storeFailure, type FailureStage } from './connection/postgres-failure.j
 import { RowBytes } from './log/row-bytes.js';
 import { checkDurability, requireTransactions } from './connection/server-check.js';
 import { planInstallation, writeInstallation, type StagedSnapshot } from './checkpoint/snapshot-installer.js';
-import { commitsAsOwner, withSpareAttempts } from './identity/spare-confirmation.js';
+import { excuseIfReplaced } from './checkpoint/checkpoint-save.js';
+import { PendingConfirmations, yieldsToNextWrite } from './identity/pending-confirmations.js';
+import { commitsAsOwner } from './identity/spare-confirmation.js';
 import { claimStore, migrate, pendingChanges, type StoreClaim } from './identity/store-claim.js';
 import { LockWatch } from './connection/lock-watch.js';
 import { openWithSpares } from './connection/spare-connections.js';
@@ -66,6 +68,7 @@ export function createPostgresLogStore(options: PostgresLogStoreOptions): Postgr
 export class PostgresLogStore implements LogStore {
   /** Names this object in the database. */
   readonly owner: string;
+  readonly overlapsConfirmations = true;
   readonly segments = new LogSegments();
   readonly confirmed: ConfirmedState;
   private owned: Owned | null = null;
@@ -74,8 +77,9 @@ export class PostgresLogStore implements LogStore {
   private isBusy = false;
   /** The write and the confirmation in flight. They share a connection, so each waits for the other. */
   private pending: Record<CallKind, Promise<void> | null> = { write: null, confirmation: null };
-  /** The last confirmation on the log's connection. It outlives its call if a spare attempt ends first. */
-  private confirming: Promise<void> = Promise.resolve();
+  private readonly confirmations = new PendingConfirmations((signal) => this.confirmElsewhere(signal));
+  /** The confirmations on the log's connection. They outlive their calls if a spare attempt ends first. */
+  private confirming: Promise<void> | null = null;
   private isClosed = false;
   private companions: readonly Companion[] = [];
   private database: string | null = null;
@@ -102,7 +106,7 @@ export class PostgresLogStore implements LogStore {
   }
 
   async load(): Promise<DurableState> {
-    await (this.confirming = this.confirming.catch(() => undefined));
+    await this.confirming;
     return this.runExclusive('reading', async () => {
       const { url, nodeId } = this.options;
       this.discard();
@@ -148,17 +152,9 @@ export class PostgresLogStore implements LogStore {
    * serves reads, but its next commit hangs, and with it every later confirmation.
    */
   confirmClaim(): Promise<void> {
-    const { url, nodeId, persistTimeoutMs: answerTimeoutMs = PERSIST_TIMEOUT_MS } = this.options;
-    const select: Write = async ({ connection, claim, hardState, tail, place }) => {
-      const fence = { epoch: claim.epoch, place, confirmed: this.confirmed, answerTimeoutMs };
-      return { hardState, tail, place: await confirmOwner(connection.client, fence) };
-    };
-    this.confirming = this.confirming.then(() => this.inTurn('confirmation', select));
-    return withSpareAttempts(this.confirming, async () => {
-      const isOwner = await commitsAsOwner(url, nodeId, this.owner, this.options.copies);
-      if (isOwner !== false) return isOwner === true;
-      throw await this.explain(new LogStoreError('fenced', 'another process has claimed the database'));
-    });
+    const confirmation = this.confirmations.add();
+    this.confirming ??= this.confirmInTurns();
+    return confirmation;
   }
 
   requireClusterVersion(clusterVersion: number): Promise<void> {
@@ -292,6 +288,33 @@ export class PostgresLogStore implements LogStore {
     await migrate(connection, pending);
   }
 
+  private async confirmInTurns(): Promise<void> {
+    const { persistTimeoutMs: answerTimeoutMs = PERSIST_TIMEOUT_MS } = this.options;
+    const { confirmations, confirmed } = this;
+    const select: Write = async ({ connection, claim, hardState, tail, place }) => {
+      const fence = { epoch: claim.epoch, place, confirmed, answerTimeoutMs };
+      return {
+        hardState,
+        tail,
+        place: confirmations.areWaiting ? await confirmOwner(connection.client, fence) : place,
+      };
+    };
+    // A write of the same turn goes first, and serves the callers too.
+    await Promise.resolve();
+    while (confirmations.areWaiting) {
+      // A failed write stays pending, and the turn reports its error.
+      if (this.pending.write !== null && this.owned !== null && (await yieldsToNextWrite(this.pending.write))) continue;
+      await this.inTurn('confirmation', select).catch((error) => confirmations.fail(error));
+    }
+    this.confirming = null;
+  }
+
+  private async confirmElsewhere(signal: AbortSignal): Promise<boolean> {
+    const isOwner = await commitsAsOwner(this.options, this.owner, this.owned?.connection.share, signal);
+    if (isOwner !== false) return isOwner === true;
+    throw await this.explain(new LogStoreError('fenced', 'another process has claimed the database'));
+  }
+
   private write(write: Write): Promise<void> {
     return this.inTurn('write', write);
   }
@@ -299,6 +322,7 @@ export class PostgresLogStore implements LogStore {
   /** If the call that it waits for fails, so does this one, because the connection is gone. */
   private async inTurn(kind: CallKind, call: Write): Promise<void> {
     const { pending } = this;
+    if (kind === 'confirmation' && pending.confirmation !== null) return pending.confirmation;
     invariant(pending[kind] === null, this.owned === null ? NOT_LOADED : CONCURRENT);
     const other = pending.write ?? pending.confirmation;
     try {
@@ -319,12 +343,16 @@ export class PostgresLogStore implements LogStore {
         if (owned.connection.lostReason !== null) throw owned.connection.lostReason;
         this.options.copies?.assertAdmitted();
         const { connection, claim } = owned;
+        const { lastCall } = this.confirmations;
         const { hardState, tail, place } = await write(owned, () => {
           stage = 'writing';
         });
         this.owned = { connection, claim, hardState, tail, place };
         this.confirmed.raise({ term: hardState.currentTerm, lastIndex: tail.lastIndex });
-      } catch (error) {
+        // Every statement here has the claim as its condition.
+        this.confirmations.confirm(lastCall);
+      } catch (thrown) {
+        const error = await excuseIfReplaced(thrown, owned.connection.client, { ...owned.claim, owner: this.owner });
         // An invalid batch was never sent. Any other error leaves the connection in an unknown state.
         if (error instanceof InvariantViolation) throw error;
         this.discard();

@@ -2,6 +2,7 @@ import type { CheckpointStore, IdentityStore, LogStore, StoreVerifier } from '@l
 import { KeptConnection } from './connection/kept-connection.js';
 import { sessionName } from './connection/session-names.js';
 import { durabilityWaivers } from './connection/server-check.js';
+import { slowSteps } from './connection/slow-steps.js';
 import { PostgresCheckpointStore } from './postgres-checkpoint-store.js';
 import { PostgresIdentityStore } from './postgres-identity-store.js';
 import { PostgresLogStore, type PostgresLogStoreOptions } from './postgres-log-store.js';
@@ -17,6 +18,8 @@ export type PostgresStores = {
   readonly durabilityWaivers: readonly string[];
   /** Describes space that the store cannot free. */
   readonly bloat: () => readonly string[];
+  /** Describes what was slow lately on the way to the database. */
+  readonly delays: () => readonly string[];
 };
 
 /** Log, checkpoints and identity of one node in one database, under one claim. Closing the log store closes all. */
@@ -30,5 +33,13 @@ export function createPostgresStores(options: PostgresLogStoreOptions): Postgres
   const upkeep = new StoreUpkeep(logStore, checkpoints);
   logStore.setCompanions(checkpoints, identity, verifier, ...(claimedAs === undefined ? [] : [upkeep]));
   const bloat = (): readonly string[] => upkeep.problems();
-  return { logStore, checkpoints, identity, verifier, bloat, durabilityWaivers: durabilityWaivers(url) };
+  return {
+    logStore,
+    checkpoints,
+    identity,
+    verifier,
+    bloat,
+    delays: () => slowSteps(url),
+    durabilityWaivers: durabilityWaivers(url),
+  };
 }

@@ -12,7 +12,7 @@ import { checkLearners, faultToleranceOf, type FaultTolerance } from './fault-to
 import { CHECKS, type Check, type Finding } from './finding.js';
 import { checkAccess, checkCertificates, checkSecrets } from './security-checks.js';
 import { checkProcessEndpoints, checkStandbys, checkTakeoverSize } from './standby-checks.js';
-import { checkBloat, checkDisk, checkDurability, checkQuota } from './storage-checks.js';
+import { checkBloat, checkDelays, checkDisk, checkDurability, checkQuota } from './storage-checks.js';
 
 /** The output of `doctor --json`. */
 export type Diagnosis = {
@@ -34,7 +34,12 @@ const RUN: Readonly<Record<Check, (evidence: Evidence) => Finding[]>> = {
   replication: (evidence) => [...checkReplication(evidence), ...checkState(evidence), ...checkLearners(evidence)],
   versions: checkVersions,
   clocks: checkClocks,
-  disk: (evidence) => [...checkDisk(evidence), ...checkBloat(evidence), ...checkDurability(evidence)],
+  disk: (evidence) => [
+    ...checkDisk(evidence),
+    ...checkDelays(evidence),
+    ...checkBloat(evidence),
+    ...checkDurability(evidence),
+  ],
   quota: (evidence) => [...checkQuota(evidence), ...checkTakeoverSize(evidence)],
   certificates: checkCertificates,
   access: checkAccess,

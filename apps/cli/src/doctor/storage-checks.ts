@@ -16,7 +16,9 @@ const REPAIR_DATABASE =
 
 export function checkDisk({ nodes }: Evidence): Finding[] {
   return nodes.flatMap(({ status: { nodeId, storeTrouble, warnings = [], standby }, disk, metricsFailure }) => {
-    const repair = standby === undefined ? REPAIR_STORE : REPAIR_DATABASE;
+    const isDelayed = warnings.some(({ code }) => code === 'DATABASE_SLOW');
+    const likelyCause = isDelayed ? 'The delay that is reported below may be the cause. ' : '';
+    const repair = likelyCause + (standby === undefined ? REPAIR_STORE : REPAIR_DATABASE);
     if (typeof storeTrouble === 'string')
       return error([nodeId], `${nodeId} cannot use its store: ${storeTrouble}`, repair);
     const failure =
@@ -37,14 +39,24 @@ export function checkDisk({ nodes }: Evidence): Finding[] {
       );
     if (disk === null)
       return unknown([nodeId], `the metrics of ${nodeId} cannot be read`, 'Allow /metrics in the proxy.');
+    // The time of a write includes its way to the database.
+    if (isDelayed) return [];
     const { writes, slowWrites, meanMs } = disk;
     const stalls = slowWrites >= MIN_SLOW_WRITES && slowWrites > writes * MAX_SLOW_SHARE;
     if (!stalls && (writes < MIN_WRITES_FOR_MEAN || meanMs <= MAX_MEAN_MS)) return [];
     return warning(
       [nodeId],
       `${nodeId} has a slow disk: log writes average ${Math.round(meanMs)} ms, and ${slowWrites} of ${writes} took over ${SLOW_WRITE_MS} ms`,
-      'Move its store to a faster or less busy disk close to the node, and check that the node has enough CPU.',
+      'Move its store to a faster or less busy disk close to the node, and check that the node has enough CPU. On Postgres, the time also includes the network and the queue of a pooler.',
     );
+  });
+}
+
+export function checkDelays(evidence: Evidence): Finding[] {
+  return findingsOfWarnings(evidence, ['DATABASE_SLOW'], {
+    severity: 'warning',
+    action:
+      "For a queue, give Latchkey a database role of its own, which gets its own pool. For a look-up, check the node's name servers. Otherwise check the network and the database's load.",
   });
 }
 

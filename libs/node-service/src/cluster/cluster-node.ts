@@ -35,6 +35,7 @@ import {
   raftConfig,
   randomIncarnation,
   REPLICA_LIMITS,
+  SOLE_VOTER_LIMITS,
 } from './replica-options.js';
 import { refuseInRescue, type Rescue } from './rescue.js';
 import { Rest } from './rest.js';
@@ -64,6 +65,7 @@ export type ClusterNodeParts = {
   /** The Postgres store also describes the durability checks that the operator turned off. */
   readonly stores: Stores & {
     readonly durabilityWaivers?: readonly string[];
+    readonly delays?: () => readonly string[];
     readonly bloat?: () => readonly string[];
   };
   readonly witness?: StoreWitness | undefined;
@@ -128,6 +130,7 @@ export class ClusterNode {
     this.replica = createReplica({
       raft: raftConfig(settings, random),
       ...REPLICA_LIMITS,
+      ...(settings.peers.size <= 1 && stores.logStore.overlapsConfirmations && SOLE_VOTER_LIMITS),
       logStore: stores.logStore,
       halvesIdleChecks: settings.standbys !== undefined,
       identity: { store: stores.identity, newStoreId: () => random.uuid(), witness: parts.witness },
@@ -241,6 +244,10 @@ export class ClusterNode {
 
   get durabilityWaivers(): readonly string[] {
     return this.parts.stores.durabilityWaivers ?? [];
+  }
+
+  get storeDelays(): readonly string[] {
+    return this.parts.stores.delays?.() ?? [];
   }
 
   get storeBloat(): readonly string[] {

@@ -95,6 +95,7 @@ export class NodeStatus {
       ...coded('ENCRYPTION_KEYS_DIFFER', this.processes?.keyProblems() ?? []),
       ...coded('SECRET_FILE_LOST', secretFiles?.problems() ?? []),
       ...coded('STORE_BLOATED', this.node.storeBloat),
+      ...coded('DATABASE_SLOW', this.node.storeDelays),
       ...coded('DURABILITY_WAIVED', this.node.durabilityWaivers),
       ...coded('STATE_DIFFERS', this.node.stateMismatches.problems()),
     ];

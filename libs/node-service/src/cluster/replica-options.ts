@@ -69,6 +69,9 @@ export const REPLICA_LIMITS = {
   readTimeoutMs: 5_000,
 } as const;
 
+/** Its reads and renewals wait for up to two statements, each of which may take a quarter of the default TTL. */
+export const SOLE_VOTER_LIMITS = { readTimeoutMs: 6_000 } as const;
+
 export function raftConfig(settings: NodeOptions, random: RandomSource): RaftConfig {
   return {
     nodeId: settings.nodeId,

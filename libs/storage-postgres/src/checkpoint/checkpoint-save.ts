@@ -1,4 +1,4 @@
-import { invariant } from '@latchkey/raft';
+import { invariant, InvariantViolation } from '@latchkey/raft';
 import { LogStoreError, type Checkpoint } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { assignments, readRecord, recordValues, type CheckpointRecord, type FoundRecord } from './checkpoint-record.js';
@@ -66,4 +66,11 @@ export async function refusalOf(client: ClientBase, { owner }: Writer): Promise<
   return rows[0]?.owner === owner
     ? new LogStoreError('unavailable', 'the store was reloaded, or an abandoned write completed')
     : new LogStoreError('fenced', 'another process has claimed the database');
+}
+
+/** A successor's writes contradict what a replaced process knows. That is no bug, so this returns `fenced` in its place. */
+export async function excuseIfReplaced(thrown: unknown, client: ClientBase, writer: Writer): Promise<unknown> {
+  if (!(thrown instanceof InvariantViolation)) return thrown;
+  const refusal = await refusalOf(client, writer).catch((failure: unknown) => failure);
+  return refusal instanceof LogStoreError && refusal.code !== 'fenced' ? thrown : refusal;
 }

@@ -6,7 +6,7 @@ import type { RowBytes } from '../log/row-bytes.js';
 import { checksumOfRow, totalsOf, type RowTotals } from './row-totals.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
 import { CHECKPOINT_TABLE, PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
-import { ANSWER_TIMEOUT_MS } from '../connection/store-connection.js';
+import { ANSWER_TIMEOUT_MS } from '../connection/database-link.js';
 
 /**
  * The first byte of the row keys of key versions (libs/state-machine/src/rows/state-rows.ts). Versions are nearly all

@@ -14,7 +14,7 @@ afterEach(() => connection.destroy());
 describe('the undeclared parts of node-postgres', () => {
   it('limit the time of a single query', async () => {
     const query = withTimeout({ text: 'SELECT pg_sleep(5)' }, 10);
-    await expect(connection.client.query(query)).rejects.toThrow('Query read timeout');
+    await expect(connection.client.query(query)).rejects.toThrow('for a statement');
   });
 
   it('prepare a statement once, and run it with our own Bind and Execute', async () => {
@@ -26,7 +26,7 @@ describe('the undeclared parts of node-postgres', () => {
 
   it.each([
     ['SELECT 1 / 0', 60_000, 'division by zero'],
-    ['SELECT pg_sleep(5)', 10, 'Query read timeout'],
+    ['SELECT pg_sleep(5)', 10, 'for a statement'],
   ])('deliver the failure of the statement %s', async (text, answerTimeoutMs, problem) => {
     const running = runLean(connection.client, { name: 'failing', text }, { values: [], answerTimeoutMs });
     await expect(running).rejects.toThrow(problem);

@@ -1,16 +1,17 @@
 /**
- * Everything that the store uses of node-postgres beyond its documented API: the `query_timeout` of a single query, the
+ * Everything that the store uses of node-postgres beyond its documented API: the
  * handlers that it calls on a `Submittable`, and the connection's stream. The test beside this file fails if an upgrade
  * changes these.
  */
 import type { ClientBase, Connection, QueryConfig, Submittable } from 'pg';
 import { StatementBytes, type StatementValue } from './statement-bytes.js';
 
-/**
- * Returns a query that fails if the server has not responded within `timeoutMs`, instead of the connection's own limit.
- */
+/** Replaces the limit of its `DatabaseLink` for one statement. */
+export type SilenceLimit = { readonly silenceLimitMs?: number };
+
+/** Returns a query that fails if the server is silent for `timeoutMs`, instead of the connection's own limit. */
 export function withTimeout(query: QueryConfig<unknown[]>, timeoutMs: number): QueryConfig<unknown[]> {
-  return Object.assign({ query_timeout: timeoutMs }, query);
+  return Object.assign({ silenceLimitMs: timeoutMs }, query);
 }
 
 export function connectionOf(client: ClientBase): Connection {
@@ -110,8 +111,7 @@ class LeanStatement implements Submittable {
   constructor(
     private readonly statement: StatementText,
     private readonly values: StatementValue[],
-    readonly query_timeout: number,
-    /** node-postgres wraps this callback to clear its query timer, and replaces it after a timeout. */
+    readonly silenceLimitMs: number,
     public callback: (error: Error | null, answer?: string | null) => void,
   ) {}
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { InvariantViolation } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
 import { storeFailure, type FailureStage } from './postgres-failure.js';
+import { SilenceError } from './slow-steps.js';
 
 function serverError(code: string, severity = 'ERROR', message = 'the words of the server'): Error {
   return Object.assign(new Error(message), { code, severity });
@@ -24,7 +25,7 @@ describe('failed write', () => {
     ['the server crashed', serverError('XX000', 'PANIC')],
     ['the connection was cut', Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' })],
     ['the connection was closed', new Error('Connection terminated unexpectedly')],
-    ['no answer came in time', new Error('Query read timeout')],
+    ['no answer came in time', new SilenceError('statement', 5_000)],
   ])('may have been done when %s', (_situation, error) => {
     expect(failure(error, 'writing')).toMatchObject({ code: 'outcomeUnknown' });
   });
@@ -51,21 +52,20 @@ describe('failure text', () => {
     );
   });
 
-  it('takes the first of several failed addresses', () => {
-    const refused = Object.assign(new Error('connect ECONNREFUSED ::1:5432'), { code: 'ECONNREFUSED' });
-    expect(failure(new AggregateError([refused, refused]), 'reading').message).toContain('connection refused');
-  });
-
   it('says that a hung server does not answer', () => {
-    expect(failure(new Error('Query read timeout'), 'writing').message).toContain('the server does not answer');
+    expect(failure(new SilenceError('statement', 5_000), 'writing').message).toContain('the server does not answer');
   });
 
   it.each([
     ['the database has too many connections', serverError('53300', 'FATAL')],
     ['database error (SQLSTATE 28P01)', serverError('28P01', 'FATAL', 'no password for n1@10.0.0.1')],
     ['the database refused the connection', Object.assign(new Error('10.0.0.1'), { code: 'ECONNREFUSED' })],
-    ['the database does not answer', new Error('timeout exceeded when trying to connect')],
-    ['there is no connection to the database', new Error('getaddrinfo ENOTFOUND db.internal')],
+    ['the database does not answer: waited 10 s for the login', new SilenceError('login', 10_000)],
+    [
+      "the DNS look-up of the database's host failed",
+      Object.assign(new Error('db.internal'), { syscall: 'getaddrinfo' }),
+    ],
+    ['there is no connection to the database', new Error('connect EHOSTUNREACH 10.0.0.1')],
   ])('has a short form that does not reveal the database address: %s', (summary, error) => {
     expect(failure(error, 'reading')).toMatchObject({ summary });
   });

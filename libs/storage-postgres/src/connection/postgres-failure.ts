@@ -1,6 +1,7 @@
 import { InvariantViolation } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
 import { isRefusedSetting, setupAdvice } from './setup-advice.js';
+import { SilenceError, STEPS } from './slow-steps.js';
 
 /** The stage at which a call failed. Only a write that may have reached the server has an unknown outcome. */
 export type FailureStage = 'reading' | 'writing';
@@ -24,18 +25,12 @@ const REASONS: readonly { readonly code: RegExp; readonly text: string }[] = [
   { code: /^57P0[123]$/, text: 'the database is stopping or starting' },
 ];
 
-/** The messages of node-postgres and its pool for query and connection timeouts. */
-const TIMED_OUT =
-  /^(Query read timeout|timeout e(xpired|xceeded when trying to connect)|Connection terminated due to connection timeout)$/;
-
 /** A time-out. Its message says what the call was waiting for. */
 class BlockedCall extends Error {}
 
 /** Attaches `finding` to a time-out, for `storeFailure`. Returns other errors unchanged. */
 export function blameTimeout(error: unknown, finding: string): unknown {
-  const isTimeout = isServerError(error)
-    ? /^(55P03|57014)$/.test(error.code)
-    : error instanceof Error && TIMED_OUT.test(error.message);
+  const isTimeout = isServerError(error) ? /^(55P03|57014)$/.test(error.code) : error instanceof SilenceError;
   return isTimeout ? new BlockedCall(finding, { cause: error }) : error;
 }
 
@@ -73,11 +68,10 @@ function reasonOf(error: unknown): string {
     const known = REASONS.find(({ code }) => code.test(error.code));
     return known === undefined ? error.message : `${known.text} (${error.message})`;
   }
-  // Node tries every address of a name and reports all failures together; the first is as good as any.
-  const single: unknown = error instanceof AggregateError ? error.errors[0] : error;
-  if (!(single instanceof Error)) return String(single);
-  if (isRefusedConnection(single)) return 'connection refused (ECONNREFUSED)';
-  return TIMED_OUT.test(single.message) ? 'the server does not answer' : single.message;
+  if (!(error instanceof Error)) return String(error);
+  if (isRefusedConnection(error)) return 'connection refused (ECONNREFUSED)';
+  if (isFailedLookup(error)) return `${STEPS.lookup} failed (${error.message})`;
+  return error instanceof SilenceError ? `the server does not answer: ${error.message}` : error.message;
 }
 
 /** Like `reasonOf`, but safe to expose: it omits server and network messages, which can contain private details. */
@@ -85,11 +79,14 @@ function summaryOf(error: unknown): string {
   if (isServerError(error)) {
     return REASONS.find(({ code }) => code.test(error.code))?.text ?? `database error (SQLSTATE ${error.code})`;
   }
-  const single: unknown = error instanceof AggregateError ? error.errors[0] : error;
-  if (isRefusedConnection(single)) return 'the database refused the connection';
-  const hasTimedOut = single instanceof Error && TIMED_OUT.test(single.message);
-  return hasTimedOut ? 'the database does not answer' : 'there is no connection to the database';
+  if (isRefusedConnection(error)) return 'the database refused the connection';
+  if (isFailedLookup(error)) return `${STEPS.lookup} failed`;
+  if (!(error instanceof SilenceError)) return 'there is no connection to the database';
+  return `the database does not answer${error.step === 'statement' ? '' : `: ${error.message}`}`;
 }
+
+const isFailedLookup = (error: unknown): boolean =>
+  error instanceof Error && 'syscall' in error && error.syscall === 'getaddrinfo';
 
 const isRefusedConnection = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED';

@@ -7,6 +7,12 @@ export const HEARTBEAT_LOCK = 0x6c617468;
 /** The first key of a session's mark. Locks with two keys never conflict with those that have one. */
 export const MARK_CLASS = 0x6c617463;
 
+/**
+ * A setting that a node sends at login. Postgres records that source, while a pooler applies the setting with `SET`, if
+ * at all. Poolers accept it because the JDBC driver sends it too, and its value is the default.
+ */
+export const LOGIN_MARK = { name: 'DateStyle', value: 'ISO, MDY' } as const;
+
 const PURPOSES = [
   'log',
   'checkpoints',

@@ -6,7 +6,7 @@ import { CHECK_COLUMN, SERVER_CHANGED, type TransactionScope } from './transacti
 /** Pgpool-II may send a read to a replica, unless its text begins with this. */
 export const ON_PRIMARY = '/*NO LOAD BALANCE*/';
 
-const READS = /^\s*(SELECT|WITH|TABLE|COPY|SHOW)\b/;
+const READS = /^\s*(SELECT|WITH|TABLE|COPY|SHOW|SET LOCAL [^;]*;\sCOPY)\b/;
 /** It cannot run in a transaction block. It is safe with any settings, on any server. */
 const RUNS_ALONE = /^\s*VACUUM\b/;
 /** Such a transaction takes its locks before its snapshot, so no query may precede these statements. It only reads. */

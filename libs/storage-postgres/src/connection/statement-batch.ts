@@ -25,6 +25,9 @@ class Statement {
   ) {}
 }
 
+/** The server counts the time that it takes to send, so its usual limit would end every large read on a narrow link. */
+const COPY_TIMEOUT_MS = 10 * 60_000;
+
 /** A client has an entry while a batch is due or in flight. */
 const unsent = new WeakMap<ClientBase, Statement[]>();
 
@@ -55,14 +58,20 @@ export async function begin(client: ClientBase, statements: string): Promise<voi
  * must limit its size. node-postgres reads ordinary results only as text, with bytea in hex: twice as long, and several
  * times slower on both sides (docs/internals/decisions/0011-checkpoint-rows.md).
  * @param expectedBytes the initial buffer size; the buffer grows if needed
+ * @param timeoutMs the server's limit, which stays for the rest of the transaction
  * @throws any error of the client
  */
-export async function copyOut(client: ClientBase, query: string, expectedBytes: number): Promise<Buffer> {
+export async function copyOut(
+  client: ClientBase,
+  query: string,
+  expectedBytes: number,
+  timeoutMs: number = COPY_TIMEOUT_MS,
+): Promise<Buffer> {
   const statement = new Statement(`COPY (${query}) TO STDOUT (FORMAT binary)`);
   statement.bytes = Buffer.allocUnsafeSlow(expectedBytes);
-  await run(client, statement);
+  await together([send(client, `SET LOCAL statement_timeout = ${timeoutMs}`), run(client, statement)]);
   const bytes = statement.bytes.subarray(0, statement.byteLength);
-  // V8 allocates the wrapper of `Batch.callback` in the old generation, so the statement lasts until a full collection.
+  // The statement can reach V8's old generation, and then lasts until a full collection.
   // If it kept the bytes, every 64 MiB of them would cause one.
   statement.bytes = Buffer.alloc(0);
   return bytes;
@@ -107,7 +116,6 @@ async function flush(client: ClientBase, waiting: Statement[]): Promise<void> {
 
 /** node-postgres dictates the names of the public members, except `settle`. */
 class Batch implements Submittable {
-  /** node-postgres wraps this callback to clear its query timer, and replaces it after a timeout. */
   callback: (error: Error | null) => void = () => undefined;
   private completedCount = 0;
 

@@ -1,5 +1,4 @@
-import { Socket } from 'node:net';
-import { Client, type ClientBase, type ClientConfig, type QueryConfig } from 'pg';
+import type { ClientBase, QueryConfig } from 'pg';
 import { DataSource, type QueryRunner } from 'typeorm';
 import { ClaimEntity } from '../entities/claim.entity.js';
 import { IdentityEntity } from '../entities/identity.entity.js';
@@ -21,20 +20,19 @@ import { CreateViews1765400000000 } from '../migrations/1765400000000-create-vie
 import { CreatePages1765600000000 } from '../migrations/1765600000000-create-pages.js';
 import { MIGRATIONS_TABLE, SCHEMA } from '../schema-names.js';
 import { connectAsAddressed } from './connect-as-addressed.js';
+import { DatabaseLink, type LinkConfig } from './database-link.js';
 import { ignoredParameters } from './ignored-parameters.js';
 import { logIn, warnOnce } from './logins.js';
 import { isShared, prepareSession, type Session, type SessionLocator } from './session-setup.js';
-import { SERVER_CHANGED } from './transaction-scope.js';
+import { noteStep, startWait } from './slow-steps.js';
+import { SERVER_CHANGED, type Settings } from './transaction-scope.js';
 import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
 import { AddInstancesView1766600000000 } from '../migrations/1766600000000-add-instances-view.js';
 
-const CONNECT_TIMEOUT_MS = 10_000;
 /** The server cancels a statement after this long. */
 const STATEMENT_TIMEOUT_MS = 15_000;
 /** Longest wait for another session: a migration or claim of a process that starts at the same time. */
 const LOCK_TIMEOUT_MS = 10_000;
-/** The client-side timeout, for a server that cannot report its own: hung, stopped or unreachable. */
-export const ANSWER_TIMEOUT_MS = 20_000;
 /**
  * The server ends a session that is idle in a transaction for this long: a save whose process hangs, an unread view, or
  * a claim whose host has died. Otherwise a dead host's connection would keep its locks for two hours.
@@ -67,7 +65,17 @@ const SESSION_SETTINGS = {
 /** By URL. A pooler keeps idle connections open through a restart, so they learn of it from newer ones. */
 const latestServers = new Map<string, string>();
 
-type SessionOptions = { readonly applicationName: string; readonly maxIdleInTransactionMs: number };
+/** TypeORM would spend a round trip on each. Every table name has its schema, and no server is older. */
+const DRIVER_FACTS = { version: '13.0', database: 'current', searchSchema: 'public' };
+
+type OpenOptions = {
+  /** Called with the link of each login that is tried. */
+  readonly onLink?: (link: DatabaseLink) => void;
+  /** The `share` of another connection. */
+  readonly share?: Session['share'];
+};
+
+type SessionOptions = OpenOptions & { readonly applicationName: string; readonly maxIdleInTransactionMs: number };
 
 /**
  * One connection, used until the first error and then thrown away: nothing about a session is assumed after a failure.
@@ -77,13 +85,14 @@ type SessionOptions = { readonly applicationName: string; readonly maxIdleInTran
 export class StoreConnection {
   private lostBecause: Error | null = null;
   url = '';
+  private login: LinkConfig = {};
   private session: Session = { locator: 0, server: '' };
 
   private constructor(
     readonly dataSource: DataSource,
     readonly runner: QueryRunner,
     readonly client: ClientBase,
-    private readonly sockets: ReadonlySet<Socket>,
+    readonly link: DatabaseLink,
   ) {
     // This listener also keeps a lost connection from raising an unhandled 'error' event.
     client.on('error', (error) => {
@@ -98,8 +107,9 @@ export class StoreConnection {
     url: string,
     applicationName: string,
     maxIdleInTransactionMs = MAX_IDLE_IN_TRANSACTION_MS,
+    options: OpenOptions = {},
   ): Promise<StoreConnection> {
-    const session = { applicationName, maxIdleInTransactionMs };
+    const session = { ...options, applicationName, maxIdleInTransactionMs };
     const warn = (message: string): void => warnOnce(url, message);
     for (const message of ignoredParameters(url, process.env, Object.keys(SESSION_SETTINGS))) warn(message);
     return logIn(url, (parameters) =>
@@ -107,8 +117,9 @@ export class StoreConnection {
     );
   }
 
-  private static async connect(url: string, config: ClientConfig, session: SessionOptions): Promise<StoreConnection> {
-    const sockets = new Set<Socket>();
+  private static async connect(url: string, config: LinkConfig, session: SessionOptions): Promise<StoreConnection> {
+    const link = new DatabaseLink(url);
+    session.onLink?.(link);
     // The name is not sent at login, because pgbouncer would leave it on the application's sessions.
     const { application_name: shownName = session.applicationName, ...login } = config;
     const dataSource = new DataSource({
@@ -137,28 +148,29 @@ export class StoreConnection {
       installExtensions: false,
       logging: false,
       poolSize: 1,
-      connectTimeoutMS: CONNECT_TIMEOUT_MS,
       // A lost connection shows in the statement that waits for it, or in the next.
       poolErrorHandler: () => undefined,
-      extra: { keepAlive: true, query_timeout: ANSWER_TIMEOUT_MS, stream: () => tracked(sockets), ...login },
+      extra: link.configure(login),
     });
+    Object.assign(dataSource.driver, DRIVER_FACTS);
     try {
       await dataSource.initialize();
       const runner = dataSource.createQueryRunner();
       // TypeORM does not depend on node-postgres' types, so the client needs a cast.
       const client = (await runner.connect()) as ClientBase;
-      const connection = new StoreConnection(dataSource, runner, client, sockets);
+      const connection = new StoreConnection(dataSource, runner, client, link);
+      connection.login = login;
       connection.url = url;
       const settings = {
         ...SESSION_SETTINGS,
         idle_in_transaction_session_timeout: session.maxIdleInTransactionMs,
         application_name: shownName,
       };
-      connection.session = await prepareSession(client, session.applicationName, settings);
-      if (isShared(client)) latestServers.set(url, connection.session.server);
+      connection.session = session.share?.(client) ?? (await connection.prepare(session.applicationName, settings));
+      link.step = isShared(client) ? 'pooledStatement' : 'statement';
       return connection;
     } catch (error) {
-      for (const socket of sockets) socket.destroy();
+      link.destroy();
       throw error;
     }
   }
@@ -167,8 +179,12 @@ export class StoreConnection {
     return this.session.locator;
   }
 
+  get share(): Session['share'] {
+    return this.session.share;
+  }
+
   get receivedBytes(): number {
-    return [...this.sockets].reduce((sum, { bytesRead }) => sum + bytesRead, 0);
+    return this.link.receivedBytes;
   }
 
   /** The error that ended the connection, even while it was idle; null if none is known. */
@@ -179,10 +195,12 @@ export class StoreConnection {
   }
 
   /** Opens and closes a second connection like this one, at the cost of one statement. @throws any error of the client */
-  logInAgain(): Promise<void> {
-    const config: ClientConfig = this.dataSource.options.extra;
+  logInAgain(onLink?: OpenOptions['onLink']): Promise<void> {
     return logIn(this.url, async ({ password }) => {
-      const client = new Client({ ...config, password, connectionTimeoutMillis: CONNECT_TIMEOUT_MS });
+      const link = new DatabaseLink(this.url);
+      onLink?.(link);
+      const { Client, ...config } = link.configure({ ...this.login, password });
+      const client = new Client(config);
       // The call that waits reports the same error.
       client.on('error', () => undefined);
       try {
@@ -195,9 +213,9 @@ export class StoreConnection {
     });
   }
 
-  /** Closes the sockets immediately. A statement in flight fails here, but the server may still complete it. */
+  /** Closes the socket immediately. A statement in flight fails here, but the server may still complete it. */
   destroy(): void {
-    this.closeSockets();
+    this.link.destroy();
     void this.end();
   }
 
@@ -206,7 +224,7 @@ export class StoreConnection {
    * @param last a statement to try first, within the same time
    */
   async end(last?: string | QueryConfig): Promise<void> {
-    const closeTimer = setTimeout(() => this.closeSockets(), CLOSE_TIMEOUT_MS);
+    const closeTimer = setTimeout(() => this.link.destroy(), CLOSE_TIMEOUT_MS);
     try {
       if (last !== undefined) await this.client.query(last).catch(() => undefined);
       await this.runner.release();
@@ -218,14 +236,13 @@ export class StoreConnection {
     }
   }
 
-  private closeSockets(): void {
-    for (const socket of this.sockets) socket.destroy();
+  private async prepare(name: string, settings: Settings): Promise<Session> {
+    const waitedMs = startWait();
+    const session = await prepareSession(this.client, name, settings);
+    if (!isShared(this.client)) return session;
+    latestServers.set(this.url, session.server);
+    // The two statements need neither a disk nor a lock, and the login has shown the network's share.
+    noteStep(this.url, 'queue', waitedMs() / 2 - this.link.loginMs);
+    return session;
   }
-}
-
-function tracked(sockets: Set<Socket>): Socket {
-  const socket = new Socket();
-  sockets.add(socket);
-  socket.once('close', () => sockets.delete(socket));
-  return socket;
 }

@@ -1,56 +1,56 @@
-// A connection that the network has dropped in silence fails only at its time-out. That is most of a lease's TTL, and a
-// sole voter could renew no lease meanwhile. So a confirmation that takes long is also tried on a new connection.
+import { escapeLiteral, type ClientBase, type QueryResult } from 'pg';
+import type { DatabaseLink } from '../connection/database-link.js';
 import { sessionName } from '../connection/session-names.js';
+import { noteStep, startWait } from '../connection/slow-steps.js';
 import { StoreConnection } from '../connection/store-connection.js';
 import type { CopyChecks } from '../copies/copy-checks.js';
 import { IDENTITY_TABLE } from '../schema-names.js';
 
-const FIRST_ATTEMPT_AFTER_MS = 500;
-/** Each takes a connection of a server that may be overloaded. The delay doubles after each. */
-const MAX_ATTEMPTS = 3;
-
-/** Settles as `first` does, unless a spare attempt rejects or confirms before that. */
-export function withSpareAttempts(first: Promise<void>, attempt: () => Promise<boolean>): Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
-  return new Promise<void>((resolve, reject) => {
-    const attemptLater = (count: number): void => {
-      if (count === MAX_ATTEMPTS) return;
-      timer = setTimeout(
-        () => {
-          attemptLater(count + 1);
-          attempt().then((isConfirmed) => (isConfirmed ? resolve() : undefined), reject);
-        },
-        FIRST_ATTEMPT_AFTER_MS * 2 ** count,
-      );
-    };
-    attemptLater(0);
-    first.then(resolve, reject);
-  }).finally(() => clearTimeout(timer));
-}
+type Store = { readonly url: string; readonly nodeId: string; readonly copies?: CopyChecks };
 
 /**
  * Whether `owner` has the claim; null if the database cannot tell. It commits a write, because the log's connection may
  * hang for a good reason: a primary that has lost its synchronous replica still serves reads.
+ * @param share of the log's connection. It ties the check to that server, so that it waits only once in a pool's queue.
  */
 export async function commitsAsOwner(
-  url: string,
-  nodeId: string,
+  { url, nodeId, copies }: Store,
   owner: string,
-  copies?: CopyChecks,
+  share: StoreConnection['share'],
+  signal: AbortSignal,
 ): Promise<boolean | null> {
   let connection: StoreConnection | null = null;
+  let hasPooledSession = false;
+  // A pooler would have to close a server session that is left in a transaction.
+  const onLink = (link: DatabaseLink): void =>
+    signal.addEventListener('abort', () => hasPooledSession || link.destroy());
   try {
-    connection = await StoreConnection.open(url, sessionName(nodeId, 'claim'));
+    connection = await StoreConnection.open(url, sessionName(nodeId, 'claim'), undefined, { onLink, share });
+    const { client, link } = connection;
     // A stale replica may still name an owner that was replaced on the old primary.
-    if ((await copies?.isOriginal(connection.client)) === false) return null;
-    const { rowCount } = await connection.client.query(`UPDATE ${IDENTITY_TABLE} SET owner = $1 WHERE owner = $1`, [
-      owner,
-    ]);
-    return rowCount === 1;
+    if (share === undefined && (await copies?.isOriginal(client)) === false) return null;
+    const waitedMs = startWait();
+    await client.query('BEGIN');
+    if (share !== undefined) {
+      hasPooledSession = true;
+      noteStep(url, 'queue', waitedMs() - link.loginMs);
+      await copies?.assertSameTables(client);
+    }
+    return await updateAndCommit(client, escapeLiteral(owner));
   } catch {
     // The log's connection reports the cause.
     return null;
   } finally {
     void connection?.end();
   }
+}
+
+/** One message, so that a process that freezes cannot keep the row's lock. */
+async function updateAndCommit(client: ClientBase, owner: string): Promise<boolean> {
+  const results: unknown = await client.query(
+    `UPDATE ${IDENTITY_TABLE} SET owner = ${owner} WHERE owner = ${owner}; COMMIT`,
+  );
+  // The library returns a result for each statement, which its types do not say.
+  const [{ rowCount }] = results as [QueryResult];
+  return rowCount === 1;
 }

@@ -11,7 +11,7 @@ it('reports a login that hangs, as behind a paused pooler, until it succeeds', a
     await vi.advanceTimersByTimeAsync(waitMs);
     problems.push(probe.problem);
   }
-  expect(problems).toEqual([null, 'the database does not answer', null]);
+  expect(problems).toEqual([null, 'it still waits for the login', null]);
 });
 
 it.for([

@@ -1,5 +1,7 @@
 import { LogStoreError } from '@latchkey/replica';
+import type { DatabaseLink } from '../connection/database-link.js';
 import { storeFailure } from '../connection/postgres-failure.js';
+import { STEPS } from '../connection/slow-steps.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 
 /** The pause between attempts while they fail, or while the active process asks for them. */
@@ -30,8 +32,9 @@ export class LoginProbe {
   /** Never rejects. */
   async run(): Promise<void> {
     this.isRunning = true;
-    const timer = setTimeout(() => (this.problem = 'the database does not answer'), SLOW_MS).unref();
-    this.problem = await this.connection.logInAgain().then(() => null, describe);
+    let link: Pick<DatabaseLink, 'step'> = { step: 'login' };
+    const timer = setTimeout(() => (this.problem = `it still waits for ${STEPS[link.step]}`), SLOW_MS).unref();
+    this.problem = await this.connection.logInAgain((own) => (link = own)).then(() => null, describe);
     clearTimeout(timer);
     this.endedAtMs = performance.now();
     this.isRunning = false;

@@ -3,6 +3,8 @@ import type { ProcessEntry } from '@latchkey/replica';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createManagedDatabase } from '../../../../test/support/managed-postgres.js';
 import { queryOnce } from '../../../../test/support/postgres.js';
+import { SlowProxy } from '../../../../test/support/slow-proxy.js';
+import { TcpProxy } from '../../../../test/support/tcp-proxy.js';
 import { TrafficMeter } from '../../../../test/support/traffic-meter.js';
 import { nodeId } from '@latchkey/raft';
 import { createPostgresLogStore } from '../postgres-log-store.js';
@@ -105,6 +107,19 @@ describe('the roster on Postgres', { tags: ['postgres'] }, () => {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_100);
     await beat;
     expect(await heartbeatOfA()).toEqual(expect.any(String));
+  });
+
+  it('keeps a session that is slow, and gives up one that a new connection overtakes', async () => {
+    const { url } = await createManagedDatabase();
+    const [slowUrl, droppedUrl] = [new URL(url), new URL(`${url}?query_timeout=600000`)];
+    await using slowProxy = await SlowProxy.into(slowUrl);
+    await using droppingProxy = await TcpProxy.into(droppedUrl);
+    const [slow, dropped] = [join(slowUrl.href, 'a'), join(droppedUrl.href, 'b')];
+    await Promise.all([slow.beat(), dropped.beat()]);
+    slowProxy.roundTripMs = 2_500;
+    droppingProxy.silenceOpenConnections();
+    await Promise.all([slow.beat(), expect(dropped.beat()).rejects.toThrow('does not answer')]);
+    expect((await dropped.beat()).processes).toHaveLength(2);
   });
 
   it("keeps the owner's entry after its session has ended", async () => {

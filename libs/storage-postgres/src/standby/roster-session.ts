@@ -4,10 +4,10 @@ import { randomInt } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { LogStoreError, type ListedProcess, type ProcessEntry } from '@latchkey/replica';
 import { escapeLiteral, type QueryConfig, type QueryResultRow } from 'pg';
-import { withTimeout } from '../connection/pg-internals.js';
+import { unlessOvertaken } from '../connection/overtaking.js';
 import { configure, isShared } from '../connection/session-setup.js';
 import { hasStartTime } from '../connection/start-time.js';
-import { ANSWER_TIMEOUT_MS, type StoreConnection } from '../connection/store-connection.js';
+import type { StoreConnection } from '../connection/store-connection.js';
 import { IDENTITY_TABLE, PROCESS_TABLE, STORE_TABLE } from '../schema-names.js';
 import { BeatReader, beatWith, type Beat, type BeatRow } from './beat-reader.js';
 import { ADVANCE_COUNTER, RELEASE_COUNTER, takeCounter } from './heartbeat-counters.js';
@@ -16,9 +16,9 @@ import { LoginProbe } from './login-probe.js';
 
 const CHANNEL = 'latchkey_process';
 const KEY_RANGE = 2 ** 31;
-/** A link that drops bytes in silence must be replaced while leases last. A slow database gets more time. */
-const MIN_TIMEOUT_MS = 2_000;
-const TIMEOUT_FACTOR = 4;
+/** A link that drops bytes in silence must be replaced while leases last. A slow database is doubted later. */
+const MIN_PATIENCE_MS = 2_000;
+const PATIENCE_FACTOR = 4;
 
 /** Adds no row to emptied tables, where it would collide with the one that a restore is about to load. */
 const publish = (id: string, key: string, entry: string): string => `
@@ -47,9 +47,7 @@ export class RosterSession {
   private onChange: () => void = () => undefined;
   private readonly reader = new BeatReader();
   private published = '';
-  private timeoutMs = ANSWER_TIMEOUT_MS;
-  /** A load can block the thread, after which a timeout fires before the waiting response is read. */
-  private isLoading = false;
+  private patienceMs = MIN_PATIENCE_MS;
   private beacon: LockBeacon | null = null;
   private isEnded = false;
   private readonly isPooled: boolean;
@@ -82,7 +80,6 @@ export class RosterSession {
 
   /** Returns null if the tables have lost a row, as they do while a dump is restored. */
   async beat(own: ProcessEntry, wantsLogins: boolean): Promise<Beat | null> {
-    this.isLoading = own.state === 'loading';
     const isStandby = own.state === 'standby';
     const hadSignal = this.signal;
     this.signal = isStandby ? this.probe.isRecent : wantsLogins;
@@ -186,13 +183,13 @@ export class RosterSession {
     void beacon.close();
   }
 
-  private async query<Row extends QueryResultRow>(query: QueryConfig, { client } = this.connection): Promise<Row[]> {
+  private async query<Row extends QueryResultRow>(query: QueryConfig, connection = this.connection): Promise<Row[]> {
     const startedAtMs = performance.now();
-    const { rows } = await client.query<Row>(withTimeout(query, this.isLoading ? ANSWER_TIMEOUT_MS : this.timeoutMs));
+    const response = connection.client.query<Row>(query);
+    const { rows } = await unlessOvertaken(response, connection, this.patienceMs, this.connectAgain);
     const durationMs = performance.now() - startedAtMs;
     // Only the beacon's statements never wait for the pool, so they say nothing of its speed.
-    if (client === this.connection.client)
-      this.timeoutMs = Math.min(ANSWER_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, Math.ceil(TIMEOUT_FACTOR * durationMs)));
+    if (connection === this.connection) this.patienceMs = Math.max(MIN_PATIENCE_MS, PATIENCE_FACTOR * durationMs);
     return rows;
   }
 }

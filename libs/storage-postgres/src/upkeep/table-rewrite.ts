@@ -46,7 +46,7 @@ export async function replaceWithLiveRows(client: ClientBase, table: ChurnedTabl
   // These two queue behind the lock. Their only lasting snapshot is that of a load, during which nothing is written.
   const exempt = [sessionName(nodeId, 'log'), sessionName(nodeId, 'heartbeat')];
   if ((await horizonOfReaders(client, exempt)) === Infinity) {
-    const rows = await copyOut(client, `TABLE ${table.name}`, MIB);
+    const rows = await copyOut(client, `TABLE ${table.name}`, MIB, table.maxLockMs);
     await copyIn(client, `TRUNCATE ${table.name}; COPY ${table.name} FROM STDIN (FORMAT binary, FREEZE)`, rows);
   }
   await client.query('COMMIT');
