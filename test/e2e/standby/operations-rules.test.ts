@@ -109,6 +109,16 @@ async function start(others: readonly Traits[] = [], options: Partial<NodeOption
   return { clock, standbys, service, settle, mayStop, findings };
 }
 
+it.for(['frozen', 'replacedWhileFrozen', 'crashed'] as const)(
+  'lists a restarted process once, if its old entry is %s',
+  async (kind) => {
+    const { standbys, service, findings } = await start();
+    await standbys.set(KINDS.healthy, { ...KINDS[kind], name: 'host1' }, { ...KINDS[kind], name: 'host0' });
+    expect(service.status.status().standby?.processes.map(({ name }) => name)).toEqual(['host0', 'host1']);
+    expect(findings()).toEqual([]);
+  },
+);
+
 describe('asking to stop', () => {
   it('always leaves a process that works, and lets one go if there are two', async () => {
     const kinds = fc.array(fc.constantFrom('healthy', ...KIND_NAMES), { maxLength: 3 });

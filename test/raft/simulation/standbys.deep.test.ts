@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { reportOf, simulate } from '../../simulator/index.js';
 import { HAZARDS } from '../../simulator/standbys/hazards.js';
 import { INCIDENTS } from '../../simulator/standbys/incidents.js';
+import { SLOW_DATABASE } from '../../simulator/standbys/slow-incidents.js';
 import { outsideGate } from '../../support/gate.js';
 import { runSimulator } from './run-simulator.js';
 
@@ -9,10 +10,11 @@ import { runSimulator } from './run-simulator.js';
 const RUNS = [
   { seed: 2, seconds: 240 },
   { seed: 4, seconds: 340 },
+  { seed: 950, seconds: 200 },
   ...[1, 3, 8].map((seed) => ({ seed, seconds: 40 })),
 ];
 const EVENTS = [
-  ...Object.keys({ ...INCIDENTS, ...HAZARDS }),
+  ...Object.keys({ ...INCIDENTS, ...HAZARDS, ...SLOW_DATABASE }),
   'rescue',
   'network missing',
   'forwards',
@@ -59,7 +61,10 @@ describe('simulated standbys', () => {
       ['former-state-discarded', 4, 'harmlessTakeover'],
       ['cut-off-owner-keeps-clients', 700, 'promptTakeover'],
       ['slow-database-taken-for-a-hang', 5600, 'neededTakeovers'],
-      ['timeout-taken-for-a-crash', 16_100, 'neededTakeovers'],
+      ['slow-owner-drops-clients', 950, 'unnoticedTakeover'],
+      ['confirmations-take-turns', 950, 'unnoticedTakeover'],
+      ['slow-vote-repeated', 950, 'promptTakeover'],
+      ['slow-views-never-count', 950, 'promptTakeover'],
     ] as const),
   )('kill the mutant %s', async ([mutant, first, invariant], { signal }) => {
     const sweep = `--profile standbys --seeds ${first}..${first + 59} --seconds 340 --jobs 1 --stop`;

@@ -42,6 +42,7 @@ function faultyLog(access: DiskAccess, store: MemoryLogStore): LogStore {
   return {
     // Every other process does without the optional method, as with an older plug-in. Standbys need Postgres, which has it.
     ...((image.identity.epoch % 2 === 0 || access.shared !== undefined) && { confirmClaim }),
+    overlapsConfirmations: access.shared !== undefined,
     load: () =>
       access.read(async () => {
         // Like the durable stores, and unlike the memory store, it never goes back to a replaced process.

@@ -17,8 +17,10 @@ export class SharedDatabase {
   downUntilMs = 0;
   /** Until then no statement ends. A stall of the disk alone spares heartbeats. */
   stalledUntilMs = 0;
-  /** Until then each statement takes up to `maxMs` longer. */
-  slowness: Record<'untilMs' | 'maxMs', number> = { untilMs: 0, maxMs: 0 };
+  /** Until then each statement takes `minMs` to `maxMs` longer. */
+  slowness: { untilMs: number; minMs?: number; maxMs: number } = { untilMs: 0, maxMs: 0 };
+  /** Added to each step of a roster's new connection. */
+  loginStepMs = 0;
   private readonly rows = new Map<string, { readonly entry: ProcessEntry; readonly session: Session }>();
   /** The heartbeats of pooled processes, by name. They outlast their connections. */
   private readonly counters = new Map<string, Session>();
@@ -42,7 +44,7 @@ export class SharedDatabase {
   delayMs(): number {
     // A statement that stayed slow on a database that is quick again would look like a cut link.
     const leftMs = this.slowness.untilMs - this.world.nowMs;
-    return leftMs > 0 ? Math.min(leftMs, this.random.between(0, this.slowness.maxMs)) : 0;
+    return leftMs > 0 ? Math.min(leftMs, this.random.between(this.slowness.minMs ?? 0, this.slowness.maxMs)) : 0;
   }
 
   restart(durationMs: number): void {

@@ -75,7 +75,7 @@ export class SimulatedFront {
     if (this.isRenewing && node !== this.node) dropAll(this.served);
     [this.mode, this.node] = [route.type, node];
     this.isRenewing = route.type === 'hold' && node !== null && node.service.early.loading !== null;
-    if (route.type === 'refuse' || route.type === 'forward') dropAll(this.served);
+    if ((route.type === 'refuse' && !route.keepsClients) || route.type === 'forward') dropAll(this.served);
     this.readiness = route.type === 'forward' ? route.readiness : 'ofTarget';
     if (route.type === 'refuse' || typeof this.readiness === 'object') this.readyUntilMs = 0;
     const target = route.type === 'forward' ? this.host.frontOf(route.target.publicKey) : undefined;

@@ -4,9 +4,11 @@ import { drawIsPooled } from './pooling.js';
 import type { Session } from './shared-database.js';
 import { POLL_MS, type StandbyWorld } from './standby-world.js';
 
-/** As in `RosterSession` and `StoreConnection`. */
-const TIMEOUT_MS = { min: 2_000, max: 20_000, connect: 10_000 };
-const TIMEOUT_FACTOR = 4;
+/** As in `RosterSession`, `unlessOvertaken` and `DatabaseLink`. */
+const TIMEOUT_MS = { max: 20_000, connect: 10_000 };
+const MIN_PATIENCE_MS = 2_000;
+const PATIENCE_FACTOR = 4;
+const LEAD_MS = 100;
 const CONNECT_STATEMENTS = 3;
 const LOST_HINT_CHANCE = 0.1;
 
@@ -20,8 +22,7 @@ export class SimulatedRoster implements Roster {
   private session: Session | null = null;
   private published = '';
   private obsolete: readonly string[] = [];
-  private timeoutMs = TIMEOUT_MS.max;
-  private isLoading = false;
+  private patienceMs = MIN_PATIENCE_MS;
   private listener = (): void => undefined;
 
   constructor(
@@ -33,7 +34,6 @@ export class SimulatedRoster implements Roster {
 
   async beat(own: ProcessEntry): Promise<RosterView> {
     const { database } = this.context;
-    this.isLoading = own.state === 'loading';
     try {
       const session = (this.session ??= await this.connect());
       const { obsolete } = this;
@@ -107,27 +107,45 @@ export class SimulatedRoster implements Roster {
     };
     const session = { id: null, heartbeat: '', isPooled: this.isPooled, notify };
     database.sessions.add(session);
-    [this.published, this.timeoutMs] = ['', TIMEOUT_MS.max];
+    [this.published, this.patienceMs] = ['', MIN_PATIENCE_MS];
     return session;
   }
 
   private async handshake(): Promise<void> {
-    for (let count = 0; count < CONNECT_STATEMENTS; count += 1) await this.roundTrip(() => null, TIMEOUT_MS.connect);
+    const { world, database } = this.context;
+    for (let count = 0; count < CONNECT_STATEMENTS; count += 1) {
+      const endMs = world.nowMs + database.loginStepMs;
+      await this.roundTrip(
+        () => null,
+        TIMEOUT_MS.connect,
+        () => endMs,
+      );
+    }
   }
 
   private async query<Result>(session: Session, run: () => Result): Promise<Result> {
     const { world, database } = this.context;
     const sentAtMs = world.nowMs;
-    const response = await this.roundTrip(
-      () => database.sessions.has(session) && { result: run() },
-      this.isLoading ? TIMEOUT_MS.max : this.timeoutMs,
+    const response = await this.unlessOvertaken(
+      this.roundTrip(() => database.sessions.has(session) && { result: run() }, TIMEOUT_MS.max),
     );
     if (response === false) throw new LogStoreError('unavailable', 'the session has ended');
-    this.timeoutMs = Math.min(TIMEOUT_MS.max, Math.max(TIMEOUT_MS.min, TIMEOUT_FACTOR * (world.nowMs - sentAtMs)));
+    this.patienceMs = Math.max(MIN_PATIENCE_MS, PATIENCE_FACTOR * (world.nowMs - sentAtMs));
     return response.result;
   }
 
-  /** A statement that has timed out still runs. After a freeze, the timeout comes before a waiting response, as in Node. */
+  private unlessOvertaken<Result>(response: Promise<Result>): Promise<Result> {
+    const { world } = this.context;
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => reject(new LogStoreError('unavailable', 'the database does not answer'));
+      const afterLead = (): unknown => this.process.setTimer(world.queue, world.nowMs + LEAD_MS, giveUp);
+      const challenge = (): void => void this.handshake().then(afterLead, afterLead);
+      const timer = this.process.setTimer(world.queue, world.nowMs + this.patienceMs, challenge);
+      response.finally(() => timer.cancel()).then(resolve, reject);
+    });
+  }
+
+  /** A statement that has timed out still runs. */
   private roundTrip<Result>(run: () => Result, timeoutMs: number, blockedUntilMs?: () => number): Promise<Result> {
     const { world, database } = this.context;
     const dueMs = world.nowMs + timeoutMs;

@@ -10,6 +10,7 @@ import { Platform } from './platform.js';
 import { POOLER_INCIDENTS } from './pooler-incidents.js';
 import { poolingOf } from './pooling.js';
 import { SharedDatabase } from './shared-database.js';
+import { hasSlowDatabase, SLOW_DATABASE } from './slow-incidents.js';
 import type { StandbyWorld } from './standby-world.js';
 
 const APART_CHANCE = 0.15;
@@ -88,6 +89,7 @@ export class Standbys {
       ...(this.context.pooling === 'all' && POOLER_INCIDENTS),
       ...([4, 5].includes(this.world.plan.seed % 10) && HAZARDS),
       ...([7, 16, 17].includes(this.world.plan.seed % 20) && LARGE_STORE),
+      ...(hasSlowDatabase(this.world.plan.seed) && SLOW_DATABASE),
     });
   }
 
@@ -100,8 +102,8 @@ export class Standbys {
     const repeated = seed % 100 === 0 ? incidents[(seed / 100) % incidents.length] : undefined;
     this.laws.allow({ cause: 'the first start', takeovers: 1, mayFailClients: false });
     await this.settle();
-    // Each kind comes once before any comes again, and the hazards and the large store come first.
-    const first = { ...HAZARDS, ...LARGE_STORE };
+    // Each kind comes once before any comes again, and those that only some seeds have come first.
+    const first = { ...HAZARDS, ...LARGE_STORE, ...SLOW_DATABASE };
     const deck = random.shuffled(incidents).toSorted(([a], [b]) => Number(a in first) - Number(b in first));
     while (!this.isOver) {
       const [name, incident] = repeated ?? deck.pop() ?? random.pick(incidents);

@@ -129,7 +129,7 @@ export class StandbyProcess {
       case 'hold':
         return this.front.hold(this.candidate?.renewingServer);
       case 'refuse':
-        return this.front.refuse(route.reason, route.hasNode ? server : undefined);
+        return this.front.refuse(route.reason, route.hasNode ? server : undefined, route.keepsClients);
       default:
         return assertNever(route);
     }

@@ -43,12 +43,12 @@ export class ProcessHealth {
     };
   }
 
-  /** Omits the entry that a crashed process has left behind, once it has been restarted. */
+  /** Omits the entry that a process has left behind, once it has been restarted. After a power loss, its session remains too. */
   processes(): KnownProcess[] {
     const all = this.standbys.processes();
-    return all.filter(
-      ({ name, liveness }) => liveness !== 'absent' || !all.some((other) => other.name === name && isRunning(other)),
-    );
+    const hasSuccessor = ({ name, liveness }: KnownProcess): boolean =>
+      all.some((other) => other.name === name && other.liveness !== liveness && isRunning(other));
+    return all.filter((process) => process.liveness === 'live' || !hasSuccessor(process));
   }
 
   /** Why the process cannot be counted on, as the rest of a sentence after its name; null if it can. */

@@ -10,7 +10,13 @@ export type Route =
   | { readonly type: 'forward'; readonly target: Contact; readonly readiness: Readiness }
   /** A takeover is in progress. */
   | { readonly type: 'hold' }
-  | { readonly type: 'refuse'; readonly reason: string; readonly hasNode: boolean };
+  | {
+      readonly type: 'refuse';
+      readonly reason: string;
+      readonly hasNode: boolean;
+      /** The database may only be slow, so the node's clients stay until a standby's link ends. */
+      readonly keepsClients?: boolean;
+    };
 
 /** A node that is built ahead of a takeover. It runs at most once. */
 export interface CandidateNode {

@@ -10,7 +10,7 @@ export const SILENCE_MS = 2_500;
 export const LOADING_SILENCE_MS = 15_000;
 /** The same for a pooled owner whose link has ended too. It has then missed a heartbeat. */
 export const UNLINKED_SILENCE_MS = 1_100;
-/** An owner that has had no response for this long sends its clients away, because it is about to be replaced. */
+/** An owner that has had no response for this long takes no new clients, because it may be replaced. */
 export const CUT_OFF_MS = 2_000;
 /** A heartbeat that takes this long shows a slow database, which then counts as slow for `SLOW_SPELL_MS`. */
 export const SLOW_BEAT_MS = 400;

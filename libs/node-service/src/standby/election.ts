@@ -351,8 +351,11 @@ export class Election implements Standbys {
     const { owner, view } = this.watch;
     const hasNode = this.state === 'active' && !this.isStopping;
     // A standby needs no database to forward.
-    if (this.heartbeat.isCutOff && (this.hasClaim || !host.reachesTarget()))
-      return { type: 'refuse', reason: this.trouble?.summary ?? 'the database does not answer', hasNode };
+    if (this.heartbeat.isCutOff && (this.hasClaim || !host.reachesTarget())) {
+      const reason = this.trouble?.summary ?? 'the database does not answer';
+      const keepsClients = hasNode && this.trouble === null && !this.heartbeat.isPresumedDead;
+      return { type: 'refuse', reason, hasNode, keepsClients };
+    }
     if (hasNode) return { type: 'serve' };
     if (this.claimFailure !== null) return { type: 'refuse', reason: this.claimFailure, hasNode };
     if (view.owner === null || this.hasClaim) return { type: 'hold' };

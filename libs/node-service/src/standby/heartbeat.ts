@@ -1,5 +1,13 @@
 import type { Clock, RosterView, Timer } from '@latchkey/replica';
-import { BEAT_MS, CUT_OFF_MS, EAGER_BEAT_MS, QUICK_BEAT_MS, SLOW_BEAT_MS, SLOW_SPELL_MS } from './election-times.js';
+import {
+  BEAT_MS,
+  CUT_OFF_MS,
+  EAGER_BEAT_MS,
+  QUICK_BEAT_MS,
+  SILENCE_MS,
+  SLOW_BEAT_MS,
+  SLOW_SPELL_MS,
+} from './election-times.js';
 
 export type HeartbeatParts = {
   readonly clock: Clock;
@@ -17,6 +25,8 @@ const ROUND_TRIP_SAMPLES = 12;
 export class Heartbeat {
   /** No beat has succeeded for `CUT_OFF_MS`. */
   isCutOff = false;
+  /** Nor has one succeeded in the time that any standby needs to notice. */
+  isPresumedDead = false;
   private timer: Timer | null = null;
   private cutOffTimer: Timer | null = null;
   private isRunning = false;
@@ -56,7 +66,8 @@ export class Heartbeat {
   next(): Promise<boolean> {
     if (this.isCutOff || this.isStopped) return Promise.resolve(false);
     return new Promise((resolve) => {
-      const timer = this.parts.clock.setTimer(CUT_OFF_MS, () => resolve(false));
+      // It may have to wait for the beat in flight.
+      const timer = this.parts.clock.setTimer(CUT_OFF_MS + 2 * this.usualDurationMs, () => resolve(false));
       this.waiting.push((isRead) => {
         timer.cancel();
         resolve(isRead);
@@ -80,6 +91,10 @@ export class Heartbeat {
     this.isWanted = false;
     this.cutOffTimer ??= clock.setTimer(CUT_OFF_MS + this.usualDurationMs, () => {
       this.isCutOff = true;
+      this.cutOffTimer = clock.setTimer(SILENCE_MS + BEAT_MS - CUT_OFF_MS, () => {
+        this.isPresumedDead = true;
+        onCutOff();
+      });
       onCutOff();
     });
     const view = await beat().catch((error: unknown) => {
@@ -110,7 +125,7 @@ export class Heartbeat {
     this.durationsMs = [...this.durationsMs, durationMs].slice(-ROUND_TRIP_SAMPLES);
     this.cutOffTimer?.cancel();
     this.cutOffTimer = null;
-    this.isCutOff = false;
+    this.isCutOff = this.isPresumedDead = false;
     this.parts.onView(view, isLate ? null : Math.min(BEAT_MS, startedAtMs - (this.endedAtMs ?? startedAtMs)));
   }
 

@@ -44,6 +44,22 @@ it.for([
   },
 );
 
+it('lets an owner whose session has ended reconnect to a slow database', () => {
+  const watch = new RosterWatch();
+  watch.take(viewOf('active', { heartbeat: null }), 0);
+  expect([watch.vacancy(true), watch.vacancy(false)]).toEqual([null, 'the database session of a has ended']);
+});
+
+it('forgets an absent process although the database is late again and again', () => {
+  const watch = new RosterWatch();
+  const view = viewOf('standby', { heartbeat: null });
+  const verdicts = [1, 2, 3, 4].map(() => {
+    for (const pausedMs of [null, FORGET_MS / 2]) watch.take(view, pausedMs);
+    return view.processes.every((listed) => watch.isObsolete(listed));
+  });
+  expect(verdicts).toEqual([false, false, false, true]);
+});
+
 it('replaces a pooled owner after one missed heartbeat if its link has ended, unless the database is slow', () => {
   const watch = new RosterWatch();
   const view = viewOf('active', { isPooled: true });

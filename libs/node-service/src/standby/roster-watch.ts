@@ -5,6 +5,8 @@ import type { Liveness } from './standbys.js';
 type Pulse = {
   readonly heartbeat: string | null;
   readonly silentMs: number;
+  /** Unlike `silentMs`, it outlasts a late view, so that a database with frequent delays cannot keep the dead listed. */
+  readonly stillMs: number;
   readonly hasAdvanced: boolean;
   /** The database was slow or away since the last advance, which may explain a missing session. */
   readonly isExcused: boolean;
@@ -99,7 +101,8 @@ export class RosterWatch {
     if (state === 'stopping' || this.successorOf(listed) !== undefined) return true;
     const mayBePaused = isPooled === true || this.pulses.get(id)?.wasPaused === true;
     if (mayBePaused && this.wasSeenRunning(listed) && this.isNeeded(listed)) return false;
-    return (this.pulses.get(id)?.silentMs ?? 0) >= FORGET_MS;
+    const { silentMs = 0, stillMs = 0 } = this.pulses.get(id) ?? {};
+    return silentMs >= (stillMs >= 2 * FORGET_MS ? SILENCE_MS : FORGET_MS);
   }
 
   wasSeenRunning({ id }: ListedProcess): boolean {
@@ -128,10 +131,11 @@ export class RosterWatch {
 
 function nextPulse(before: Pulse | undefined, heartbeat: string | null, pausedMs: number | null): Pulse {
   const isLate = pausedMs === null;
-  if (before === undefined) return { heartbeat, silentMs: 0, hasAdvanced: false, isExcused: isLate };
+  if (before === undefined) return { heartbeat, silentMs: 0, stillMs: 0, hasAdvanced: false, isExcused: isLate };
   if (heartbeat !== null && heartbeat !== before.heartbeat)
-    return { heartbeat, silentMs: 0, hasAdvanced: true, isExcused: isLate };
+    return { heartbeat, silentMs: 0, stillMs: 0, hasAdvanced: true, isExcused: isLate };
   const silentMs = isLate ? 0 : before.silentMs + pausedMs;
   const wasPaused = before.wasPaused === true || (heartbeat !== null && silentMs >= SILENCE_MS);
-  return { heartbeat, silentMs, hasAdvanced: before.hasAdvanced, isExcused: isLate || before.isExcused, wasPaused };
+  const stillMs = before.stillMs + (pausedMs ?? 0);
+  return { ...before, heartbeat, silentMs, stillMs, isExcused: isLate || before.isExcused, wasPaused };
 }

@@ -1,4 +1,5 @@
-import { connect, type Socket } from 'node:net';
+import { connect, isIP, type Socket } from 'node:net';
+import { sharedLookup } from '@latchkey/network';
 import type { Contact } from '@latchkey/replica';
 import { TUNNEL_MARK } from './client-port.js';
 import { MAX_ADDRESSES, TUNNEL_TIMEOUT_MS } from './limits.js';
@@ -19,14 +20,20 @@ type DialOptions = {
 /** Opens a tunnel to the process with this public key. Returns a function that destroys it. */
 export function dial({ keys, address, publicKey, greeting, onReport, onClosed }: DialOptions): () => void {
   const [, host = '', port = ''] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? [];
-  const socket = connect({ host, port: Number(port), noDelay: true });
+  const socket = connect({ host, port: Number(port), noDelay: true, lookup: sharedLookup });
   let outermost = socket;
   let reason: string | null = null;
   const fail = (why: string): void => {
     reason ??= why;
     outermost.destroy();
   };
-  const timer = setTimeout(() => fail(`no answer within ${TUNNEL_TIMEOUT_MS} ms`), TUNNEL_TIMEOUT_MS);
+  let timer: NodeJS.Timeout | undefined;
+  const waitFor = (step: string): void => {
+    clearTimeout(timer);
+    timer = setTimeout(() => fail(`no answer within ${TUNNEL_TIMEOUT_MS} ms to ${step}`), TUNNEL_TIMEOUT_MS).unref();
+  };
+  if (isIP(host) === 0) socket.once('lookup', () => waitFor('the TCP connection'));
+  else waitFor('the TCP connection');
   socket.on('error', ({ code, message }: NodeJS.ErrnoException) => fail(code ?? message));
   socket.once('close', () => {
     clearTimeout(timer);
@@ -36,8 +43,12 @@ export function dial({ keys, address, publicKey, greeting, onReport, onClosed }:
     if (error || socket.destroyed) return;
     const tunnel = keys.connect(socket, publicKey);
     outermost = tunnel;
+    waitFor('the TLS handshake');
     tunnel.on('error', ({ message }: Error) => fail(tunnel.authorized ? message : 'something else answers there'));
-    tunnel.once('secureConnect', () => send(tunnel, greeting));
+    tunnel.once('secureConnect', () => {
+      waitFor('the greeting');
+      send(tunnel, greeting);
+    });
     const stop = receive(tunnel, (message) => {
       // The handshake has shown who sends it.
       const report = message as Report;

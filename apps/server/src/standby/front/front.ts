@@ -44,9 +44,15 @@ type Mode =
   | { readonly kind: 'serve'; readonly server: Server; readonly isReady: () => boolean }
   | { readonly kind: 'forward'; readonly readiness: Readiness; readonly server?: undefined }
   | { readonly kind: 'hold'; readonly server: Server | undefined }
-  | { readonly kind: 'refuse'; readonly reason: string; readonly server: Server | undefined };
+  | {
+      readonly kind: 'refuse';
+      readonly reason: string;
+      readonly server: Server | undefined;
+      readonly keepsClients?: boolean;
+    };
 
 const isRenewing = ({ kind, server }: Mode): boolean => kind === 'hold' && server !== undefined;
+const dropsClients = (mode: Mode): boolean => mode.kind === 'forward' || (mode.kind === 'refuse' && !mode.keepsClients);
 
 const isOffered = (mode: Mode): boolean => mode.kind === 'forward' && mode.readiness === 'offered';
 
@@ -64,6 +70,8 @@ export class Front {
   private mode: Mode = { kind: 'refuse', reason: 'this process is starting', server: undefined };
   private target: Target | null = null;
   private readyUntilMs = 0;
+  /** A standby's link has ended since the last call of `serve`, which follows each heartbeat. */
+  private hasLostLink = false;
   private hasBeenReady = false;
   /** It has neither served nor had a link. Any other process lacks one only during a takeover or a fault. */
   private isNew = true;
@@ -95,6 +103,10 @@ export class Front {
       isOwnProcess: async (publicKey) => (await host.contactOf(publicKey)) !== null,
       report: () => this.report(),
       onClient: (tunnel) => this.accept(tunnel),
+      onLinkEnded: () => {
+        this.hasLostLink = true;
+        if (this.seemsReplaced) this.dropClients();
+      },
     });
     port.accept({ onClient: (socket) => this.accept(socket), onTunnel: (socket) => this.gate.accept(socket) });
   }
@@ -122,6 +134,7 @@ export class Front {
    * @param isReady whether the node is ready, which its standbys are told
    */
   serve(server: Server, isReady: () => boolean = () => true): void {
+    this.hasLostLink = false;
     this.enter({ kind: 'serve', server, isReady }, null);
   }
 
@@ -138,9 +151,9 @@ export class Front {
     this.enter({ kind: 'hold', server }, server === undefined ? this.target : null);
   }
 
-  /** Drops all clients. With `server`, the status, the metrics and the dashboard's files still come from it. */
-  refuse(reason: string, server?: Server): void {
-    this.enter({ kind: 'refuse', reason, server }, null);
+  /** Takes no new clients, and by default drops all. With `server`, the status, the metrics and the dashboard's files still come from it. */
+  refuse(reason: string, server?: Server, keepsClients: boolean = false): void {
+    this.enter({ kind: 'refuse', reason, server, keepsClients }, null);
   }
 
   canReach(contact: Contact): Promise<boolean> {
@@ -177,17 +190,26 @@ export class Front {
     this.target = target;
     this.noteReadiness();
     if (this.isNew && isOffered(mode) && !isOffered(before)) this.lobby.reconsider();
-    if (mode.kind === before.kind && mode.server === before.server && target === targetBefore) return;
+    const isSameKind = mode.kind === before.kind && dropsClients(mode) === dropsClients(before);
+    if (isSameKind && mode.server === before.server && target === targetBefore) return;
     if (target !== targetBefore) targetBefore?.close();
     const hasLoadFailed = isRenewing(before) && mode.server !== before.server;
-    if (mode.kind === 'refuse' || mode.kind === 'forward' || hasLoadFailed)
-      for (const socket of this.served) socket.destroy();
+    if (dropsClients(mode) || hasLoadFailed || this.seemsReplaced) this.dropClients();
     if (mode.server !== undefined && !this.startedServers.has(mode.server)) {
       this.startedServers.add(mode.server);
       mode.server.emit('listening');
     }
     this.gate.tellLinks();
     this.lobby.reconsider();
+  }
+
+  /** A standby ends its link when it takes over, which a process without its database cannot learn otherwise. */
+  private get seemsReplaced(): boolean {
+    return this.mode.kind === 'refuse' && this.hasLostLink;
+  }
+
+  private dropClients(): void {
+    for (const socket of this.served) socket.destroy();
   }
 
   private createTarget(contact: Contact): Target {

@@ -6,7 +6,7 @@ export const MAX_PIPELINED_REQUESTS = 4_096;
 export const READY_GRACE_MS = 5_000;
 /** How long a stopping process waits for the responses to what it has forwarded. */
 export const MAX_DRAIN_MS = 1_000;
-/** For the connection, the handshake and the greeting together. */
+/** For each of the connection, the handshake and the greeting. A look-up has the resolver's limits. */
 export const TUNNEL_TIMEOUT_MS = 3_000;
 /** Shorter than the active process's keep-alive timeout, so that it never closes a tunnel just as a request is sent. */
 export const MAX_TUNNEL_IDLE_MS = 60_000;

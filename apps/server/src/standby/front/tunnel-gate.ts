@@ -16,6 +16,7 @@ type GateOptions = {
   isOwnProcess(publicKey: string): Promise<boolean>;
   report(): Report;
   onClient(tunnel: Socket): void;
+  onLinkEnded(): void;
 };
 
 /** Admits the tunnels of this node's other processes, and keeps them told of what this one takes. */
@@ -62,7 +63,11 @@ export class TunnelGate {
     const report: Report = problem === null ? this.options.report() : { takes: 'none', problem, isRefusal: true };
     send(tunnel, report);
     if (problem !== null) return void tunnel.end();
-    if (greeting.client === undefined) return keepWhileOpen(this.links, tunnel);
+    if (greeting.client === undefined)
+      return keepWhileOpen(
+        this.links,
+        tunnel.once('close', () => this.options.onLinkEnded()),
+      );
     if (report.takes === 'none') return void tunnel.end();
     markForwarded(tunnel, callerKey, greeting.client);
     this.options.onClient(tunnel);

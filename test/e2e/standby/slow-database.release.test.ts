@@ -1,0 +1,52 @@
+// @module-tag posix
+// @module-tag postgres
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { runCli } from '../../support/cli.js';
+import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { PooledApplication } from '../../support/pooled-application.js';
+import { Pooler } from '../../support/poolers.js';
+import { SlowProxy } from '../../support/slow-proxy.js';
+import { clientOf, PairProcess } from './pair.js';
+
+const SPELL_MS = 25_000;
+const HOLDERS = 4;
+
+/** Holders whose renewals fall at different times, and a writer that keeps the log's connection busy. */
+async function holdLocks(url: string) {
+  const pair = [await PairProcess.start(url), await PairProcess.start(url)] as const;
+  const signals: AbortSignal[] = [];
+  for (let number = 0; number < HOLDERS; number += 1) {
+    const client = await clientOf(...pair.slice(number % 2));
+    signals.push((await client.lock(`held/${number}`).acquire()).signal);
+    await sleep(700);
+  }
+  const writer = await clientOf(...pair);
+  const endure = async (): Promise<void> => {
+    for (const endMs = performance.now() + SPELL_MS; performance.now() < endMs;) await writer.kv.put('key', 'value');
+    expect((await writer.kv.get('key'))?.value.toString()).toBe('value');
+    expect(signals.flatMap(({ reason }) => reason ?? [])).toEqual([]);
+    expect(pair.map(({ takeovers }) => takeovers)).toEqual([1, 0]);
+  };
+  return { endpoint: pair[0].url, endure };
+}
+
+it('keeps locks when the round trip to the database rises to a quarter of their TTL', async () => {
+  const url = new URL((await createManagedDatabase()).url);
+  await using proxy = await SlowProxy.into(url);
+  const { endure } = await holdLocks(url.href);
+  proxy.roundTripMs = 2_500;
+  await endure();
+  proxy.roundTripMs = 0;
+});
+
+it("keeps locks in the queue of the application's pool, which doctor names", { tags: ['pgbouncer'] }, async () => {
+  await using pooler = await Pooler.pgbouncer((await createManagedDatabase()).url, { poolSize: 15 });
+  const { endpoint, endure } = await holdLocks(pooler.url);
+  await using application = new PooledApplication(pooler.url, 48, 1_000);
+  await endure();
+  const { stdout } = await runCli([endpoint], ['doctor']);
+  expect(stdout).toContain("for a session from the pooler's queue");
+  expect(stdout).not.toContain('slow disk');
+  expect([...application.found, ...application.failures]).toEqual([]);
+});

@@ -1,0 +1,55 @@
+import type { Incident, Scene } from './incidents.js';
+
+/** Up to a quarter of the default TTL, as docs/operate/requirements.md promises. */
+const DELAYS_MS = [300, 1_200, 2_200, 2_490];
+/** Each is within the limit of one step, and a whole connection takes several times as long. */
+const LOGIN_STEPS_MS = [1_000, 5_000, 9_000];
+const TAKEOVER_MS = 180_000;
+
+/** The last fifty of each thousand seeds have these incidents. */
+export const hasSlowDatabase = (seed: number): boolean => seed % 1_000 >= 950;
+
+const delay = (minShare: number): Incident => ({
+  takeovers: 'none',
+  mayFailClients: 'calls',
+  needsNoStandby: true,
+  run: async ({ context: { database, world, random }, platform, durationMs, demand }) => {
+    const maxMs = random.pick(DELAYS_MS);
+    const { leaseTtlMs } = world.plan;
+    database.slowness = { untilMs: world.nowMs + durationMs + 2 * leaseTtlMs, minMs: minShare * maxMs, maxMs };
+    const commitIndex = (): number => platform.active?.node?.replica.status().commitIndex ?? 0;
+    await world.sleep(durationMs);
+    const before = commitIndex();
+    await world.sleep(2 * leaseTtlMs);
+    demand(commitIndex() > before, `nothing is committed at a delay of ${maxMs} ms`);
+  },
+});
+
+/** Locks may end, but the takeover must finish while the database is still slow. */
+const crashWhile = (slowDown: (scene: Scene) => unknown): Incident => ({
+  takeovers: 'one',
+  mayFailClients: true,
+  run: async (scene) => {
+    const { context, platform, durationMs, demand } = scene;
+    slowDown(scene);
+    await context.world.sleep(durationMs);
+    platform.active?.kill(true);
+    demand(await platform.within(TAKEOVER_MS, () => platform.active?.serves === true), 'the takeover does not finish');
+    context.database.loginStepMs = 0;
+    context.database.slowness.untilMs = 0;
+    // Calls and logins that have begun are still slow.
+    await context.world.sleep(context.world.plan.leaseTtlMs);
+  },
+});
+
+export const SLOW_DATABASE: Readonly<Record<string, Incident>> = {
+  'steady delay': delay(1),
+  'varying delay': delay(0),
+  'crash during a delay': crashWhile(({ context: { database, random } }) => {
+    const maxMs = random.pick(DELAYS_MS);
+    database.slowness = { untilMs: Infinity, minMs: maxMs, maxMs };
+  }),
+  'crash with slow logins': crashWhile(
+    ({ context }) => (context.database.loginStepMs = context.random.pick(LOGIN_STEPS_MS)),
+  ),
+};
