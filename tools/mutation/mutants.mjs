@@ -759,8 +759,8 @@ export const MUTANTS = [
     breaks: 'a process that was fenced takes the database back (FAILURE-MODES 33)',
     file: 'libs/storage-postgres/src/identity/store-claim.ts',
     tests: LOG_STORE_TESTS,
-    find: 'IS NOT DISTINCT FROM $3) RETURNING',
-    replace: 'IS NOT DISTINCT FROM $3 OR $3 = $1) RETURNING',
+    find: "previousOwner === undefined ? 'owner'",
+    replace: "previousOwner === undefined || previousOwner === owner ? 'owner'",
   },
   {
     id: 'database-of-another-node',

@@ -17,8 +17,8 @@ export const STANDBY_MUTANTS = [
     id: 'postgres-claim-from-any-owner',
     breaks: 'without compare-and-set, the loser of a takeover replaces the winner',
     file: 'libs/storage-postgres/src/identity/store-claim.ts',
-    find: '$2 OR owner IS NOT DISTINCT FROM $3',
-    replace: 'true OR $2 OR owner IS NOT DISTINCT FROM $3',
+    find: "previousOwner === undefined ? 'owner'",
+    replace: "true ? 'owner'",
     tests: ON_POSTGRES,
   },
   {
