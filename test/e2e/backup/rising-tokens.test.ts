@@ -80,12 +80,17 @@ describe('fencing tokens', () => {
     const line = new ClusterLine(1);
     const { path, last } = await backupBeforeJump(line, 9);
     await line.restore(path, 3);
+    for (const { id } of line.nodes) line.network.partition([id]);
     await line.start();
-    await line.clock.advance(400);
-    const calls = line.running.flatMap(({ node: { serving, state } }) => [
-      serving.readBarrier().then(() => state.reader.revision),
-      serving.propose(PUT).then(({ revisions }) => revisions[0]?.revision ?? 0),
-    ]);
+    await line.clock.advance(100);
+    const calls = line.running.flatMap(({ node }) => {
+      const elected = new Promise((resolve) => node.onLeaderChanged((id) => void (id !== null && resolve(id))));
+      return [
+        elected.then(() => node.serving.readBarrier()).then(() => node.state.reader.revision),
+        elected.then(() => node.serving.propose(PUT)).then(({ revisions }) => revisions[0]?.revision ?? 0),
+      ];
+    });
+    line.network.heal();
     expect(Math.min(...(await line.settle(Promise.all(calls))))).toBeGreaterThan(last);
   });
 
