@@ -47,7 +47,7 @@ export const SHUTDOWN_MUTANTS = [
     breaks: 'an orderly stop causes an error',
     file: 'apps/sdk/src/elections/leader-run.ts',
     find: '!signal.aborted && !isRetried',
-    replace: '!isRetried',
+    replace: 'signal.aborted || !isRetried',
     tests: simulated('election'),
   },
   {

@@ -7,7 +7,8 @@ import type { TestCluster } from '@latchkey/testing';
 import { hasCode } from './errors/latchkey-error.js';
 import { warnOnce } from './option-warnings.js';
 import { NEST_SUBJECTS } from './nest/test-support/public-calls.js';
-import { FILE, SUBJECTS, type Subject } from './test-support/public-calls.js';
+import type { Subject } from './test-support/call-subject.js';
+import { FILE, SUBJECTS } from './test-support/public-calls.js';
 import { startVirtualCluster } from './test-support/virtual-cluster.js';
 import { mistakesOf, validCallsOf } from './test-support/wrong-values.js';
 

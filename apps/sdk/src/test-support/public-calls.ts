@@ -1,28 +1,11 @@
 // A valid sample of each public call. The types make a new method or option fail to compile until it has one.
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TestCluster } from '@latchkey/testing';
 import { compare, connect, operation, type ConnectOptions, type Latchkey, type WatchStream } from '../index.js';
 import { kindOf } from '../kv/exact-json.js';
 import { LatchkeyProvider, type LatchkeyProviderOptions } from '../openfeature/index.js';
-import { ANY_JSON, type AnySample, type Samples } from './wrong-values.js';
-
-// oxlint-disable-next-line typescript/no-explicit-any -- the result of a call with wrong arguments
-type Use = (result: any, client: Latchkey) => unknown;
-export type Subject = {
-  readonly open: (client: Latchkey, cluster: TestCluster, method: string) => Promise<object> | object;
-  readonly samples: Readonly<Record<string, AnySample>>;
-  /** What a program does with a method's result, where only that reaches the cluster. */
-  readonly use?: Readonly<Record<string, Use>>;
-  /** The clear errors of this subject that are no `InvalidArgumentError`. */
-  readonly refusal?: RegExp;
-};
-
-export const subject = <Target extends object>(
-  open: (client: Latchkey, cluster: TestCluster, method: string) => Promise<Target> | Target,
-  samples: Samples<Target>,
-  use: Readonly<Record<string, Use>> = {},
-): Subject => ({ open, samples, use });
+import { subject, type Subject, type Use } from './call-subject.js';
+import { ANY_JSON, type AnySample } from './wrong-values.js';
 
 let count = 0;
 const unique = (): string => `name-${(count += 1)}`;

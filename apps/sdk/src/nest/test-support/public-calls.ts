@@ -11,9 +11,8 @@ import {
   optionalKey,
   PARTITIONS,
   SCHEDULE,
-  subject,
-  type Subject,
 } from '../../test-support/public-calls.js';
+import { subject, type Subject } from '../../test-support/call-subject.js';
 import { kindOf } from '../../kv/exact-json.js';
 import { ANY_JSON } from '../../test-support/wrong-values.js';
 import * as nest from '../index.js';
