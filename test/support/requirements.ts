@@ -12,7 +12,9 @@ declare module 'vitest' {
 
 /** Programs that some test runs from the PATH. Each name is a tag. `.ci/run` must install them. */
 const PROGRAMS = [
+  'bun',
   'curl',
+  'deno',
   'git',
   'gunicorn',
   'haproxy',

@@ -1,7 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 
+const LOAD_CONTEXT = new AsyncResource('Latchkey');
 // A resource keeps its context after `emitDestroy`. Without that call, `jest --detectOpenHandles` reports it as open.
-const LOAD_CONTEXT = new AsyncResource('Latchkey').emitDestroy();
+LOAD_CONTEXT.emitDestroy();
 
 /**
  * Runs `task` in the async context in which the SDK was loaded. Work that outlives the call that began it would otherwise keep

@@ -69,6 +69,10 @@ export function createSocketConnector(clientName?: string): Connector {
   };
 }
 
+/** The HTTP client of Bun 1.3 reports no upgrade, so the bundled `ws` never opens there. Bun has a `ws` of its own. */
+const BunWebSocket: (new (uri: string, protocols: unknown, options: object) => unknown) | undefined =
+  /^1\.[0-3]\./.test(process.versions['bun'] ?? '') ? Object(process.getBuiltinModule('ws')).WebSocket : undefined;
+
 class ClientWebSocket extends NodeWebSocket {
   steps: ConnectSteps | null = null;
   #wire: IncomingMessage['socket'] | null = null;
@@ -78,6 +82,7 @@ class ClientWebSocket extends NodeWebSocket {
   }
 
   override createSocket(uri: string, protocols: string | string[] | undefined, options: object): unknown {
+    if (BunWebSocket !== undefined) return new BunWebSocket(uri, protocols, { ...options, tls: options });
     this.steps = new ConnectSteps(uri);
     const webSocket = super.createSocket(uri, protocols, { ...options, ...this.steps.webSocketOptions });
     webSocket.on('upgrade', ({ socket }: IncomingMessage) => (this.#wire = socket));
