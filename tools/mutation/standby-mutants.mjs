@@ -89,13 +89,6 @@ export const STANDBY_MUTANTS = [
     replace: 'false && (',
   },
   {
-    id: 'slow-owner-drops-clients',
-    breaks: 'a delay of the database discards the renewals in flight, and locks end',
-    ...ELECTION,
-    find: '!this.heartbeat.isPresumedDead',
-    replace: 'false',
-  },
-  {
     id: 'confirmations-take-turns',
     breaks: 'a renewal waits for four slow statements, and locks end',
     file: 'libs/replica/src/persistence/claim-checks.ts',

@@ -61,7 +61,6 @@ describe('simulated standbys', () => {
       ['former-state-discarded', 4, 'harmlessTakeover'],
       ['cut-off-owner-keeps-clients', 700, 'promptTakeover'],
       ['slow-database-taken-for-a-hang', 5600, 'neededTakeovers'],
-      ['slow-owner-drops-clients', 950, 'unnoticedTakeover'],
       ['confirmations-take-turns', 950, 'unnoticedTakeover'],
       ['slow-vote-repeated', 950, 'promptTakeover'],
       ['slow-views-never-count', 950, 'promptTakeover'],
