@@ -38,7 +38,10 @@ export class Host implements AsyncDisposable {
   }
 
   start(command: readonly string[], variables: Variables = {}): Program {
-    return new Program('nsenter', this.entering(command), { env: { PATH: process.env['PATH'], ...variables } });
+    return new Program('nsenter', this.entering(command), {
+      env: { PATH: process.env['PATH'], ...variables },
+      detached: true,
+    });
   }
 
   /** Runs a shell script, and returns its output. @throws Error if it fails */
