@@ -1,4 +1,4 @@
-import { Host } from '../../../../test/support/hosts/host.js';
+import { Host, stopOnHost } from '../../../../test/support/hosts/host.js';
 import { PORT_RANGE } from '../../../../test/support/launcher/free-ports.js';
 import { Program } from '../../../../test/support/launcher/program.js';
 
@@ -39,13 +39,14 @@ export async function runDelayed(roundTripMs: number): Promise<number> {
     const echoMs = await host.run('"$NODE" --eval "$ECHO"', { NODE: process.execPath, ECHO });
     if (Number(echoMs) < roundTripMs) throw new Error(`packets are not delayed: an echo takes ${echoMs} ms`);
     console.log(`${line.stderr}An echo over TCP takes ${echoMs} ms.`);
-    // Ctrl-C reaches the inner command too, which then removes its data.
-    process.on('SIGINT', () => undefined);
     const onOutput = (text: string): void => void process.stdout.write(text);
-    return (
-      (await new Program('nsenter', host.entering([...process.argv, `--echo-ms=${echoMs}`]), { onOutput }).ended)
-        .code ?? 1
-    );
+    const inner = new Program('nsenter', host.entering([...process.argv, `--echo-ms=${echoMs}`]), {
+      onOutput,
+      detached: true,
+    });
+    // The host must last until the inner command has removed its data.
+    for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void stopOnHost(inner));
+    return (await inner.ended).code ?? 1;
   } finally {
     await host[Symbol.asyncDispose]();
   }
