@@ -191,9 +191,9 @@ describe('the reports', () => {
 
   it('warn of a distant database even for an empty store', async () => {
     const { standbys, findings } = await start();
-    standbys.roundTripMs = 50;
+    standbys.roundTripMs = 200;
     expect(findings()).toEqual([
-      expect.stringMatching(/a takeover makes calls wait about 6 s.* at 50 ms for each round trip/),
+      expect.stringMatching(/a takeover makes calls wait about 6 s.* at 200 ms for each round trip/),
     ]);
   });
 

@@ -4,8 +4,8 @@ import type { StateReader } from '@latchkey/state-machine';
 /** Either amount alone loads in about 2.5 s, during which only renewals are served. See docs/reference/health.md. */
 export const MAX_TAKEOVER_VERSIONS = 200_000;
 export const MAX_TAKEOVER_BYTES = 160 * 1024 * 1024;
-/** Even on an empty store, a takeover takes some 120 round trips to the database. */
-const MAX_ROUND_TRIP_MS = 20;
+/** Even on an empty store, a takeover takes some 30 round trips to the database. */
+const MAX_ROUND_TRIP_MS = 80;
 
 export function takeoverSizeOf(
   { versionCount, byteCount }: StateReader['retained'],
