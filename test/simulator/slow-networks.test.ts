@@ -39,6 +39,8 @@ describe.each(SEEDS)('slow is not dead, seed %i', (seed) => {
     const { cluster, client, severity, keepsLock } = await started();
     const roundTripMs = (TTL_MS / 4) * severity;
     cluster.clientLinks = { latencyMs: roundTripMs / 2, connectMs: 3 * roundTripMs };
+    // Unlike a wait for a lock, a write has too little time for a reconnect.
+    await cluster.finish(client.kv.put('first', 'value'));
     await cluster.finish(cluster.work(Promise.resolve(client)));
     expect(await keepsLock()).toBe(true);
   });
