@@ -6,7 +6,7 @@ export const SHUTDOWN_MUTANTS = [
     id: 'shutdown-skips-functions',
     breaks: 'the client closes under a running function',
     file: 'apps/sdk/src/work/shutdown.ts',
-    find: 'if (!closing.aborted) await this.#drain(timeoutMs);',
+    find: 'await this.drain(timeoutMs, timeoutMs / 2);',
     replace: '',
     tests: simulated('lock'),
   },

@@ -110,12 +110,10 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
     };
     names.add(name);
     const { signal: ending } = started.ending;
-    await (stopping.aborted ? scheduler.prepare() : untilAborted(scheduler.prepare(), ending)).catch(
-      async (error: unknown) => {
-        await stop();
-        throw error;
-      },
-    );
+    await untilAborted(scheduler.prepare(), ending).catch(async (error: unknown) => {
+      await stop();
+      throw error;
+    });
     if (ending.aborted) return { name, stop, [Symbol.asyncDispose]: stop };
     await new Promise<void>((announced) => {
       running = inBackground(() => scheduler.run(announced)).catch((error: unknown) => {

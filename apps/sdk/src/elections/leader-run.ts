@@ -23,10 +23,11 @@ export class LeaderRun {
 
   async run(): Promise<unknown> {
     const { core, request } = this;
-    core.closing.throwIfAborted();
+    if (!core.work.shutdown.signal.aborted) core.closing.throwIfAborted();
     const causes = [core.work.shutdown.signal, core.closing, request.signal];
     // It waits a moment, so that a caller's loop cannot starve the work that still runs.
-    if (causes.some((cause) => cause?.aborted)) return void (await core.config.sleeps.sleep(1));
+    if (causes.some((cause) => cause?.aborted))
+      return new Promise<void>((resolve) => core.platform.clock.defer(resolve));
     const stop = (): void => {
       this.#stop.abort(causes.find((cause) => cause?.aborted)?.reason);
       this.#entry?.askToStop(this.#stop.signal.reason);

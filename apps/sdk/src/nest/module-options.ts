@@ -25,7 +25,7 @@ export type LatchkeyModuleOptions = ConnectOptions & {
    */
   readonly clientJobsAtShutdown?: 'keep' | 'stop' | 'wait';
   /**
-   * Treats all work of the injected client like decorated methods: shutdown waits for its `run` calls, jobs and partitions.
+   * Stops and awaits all work of the injected client before the shutdown hooks, as `shutdown()` does. No lock is granted after the last `onModuleDestroy`.
    * It takes the place of `clientJobsAtShutdown`. Default false.
    */
   readonly waitForClientWork?: boolean;

@@ -64,7 +64,6 @@ export class PartitionGroup implements AsyncDisposable {
     const call: PartitionHandler = (partition) => callJob(handler as PartitionHandler, partition);
     const member = new Member({ core, group, settings, log, handler: call, problems: new Problems(core.closing, log) });
     const { signal: ending } = core.work.ending;
-    core.closing.throwIfAborted();
     await untilAborted(member.prepare(), ending);
     if (ending.aborted) return this;
     await untilAborted(member.start(), ending).catch(async (error: unknown) => {

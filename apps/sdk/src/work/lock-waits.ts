@@ -12,8 +12,6 @@ import type { StartedWork } from './started-work.js';
  * short enough that a busy lock does not hold up the shutdown.
  */
 export const SHUTDOWN_WAIT_MS = 2_000;
-/** A shutdown polls, so that locks and requests need not report their ends to it. */
-export const POLL_MS = 10;
 
 export const shuttingDown = (): UnavailableError => new UnavailableError('the application is shutting down');
 
@@ -86,12 +84,6 @@ export class LockWaits {
   limit(allowedMs: (() => number) | null): void {
     this.#allowedMs = allowedMs;
     if (allowedMs !== null) for (const wait of this.all) void this.#cutShort(wait, allowedMs());
-  }
-
-  /** Waits for the callers that wait for a lock now. */
-  async settled(): Promise<void> {
-    for (const wait of this.all)
-      while (wait.request.space === 'locks' && this.all.has(wait)) if (!(await this.sleeps.sleep(POLL_MS))) return;
   }
 
   async #cutShort(wait: Wait, allowedMs: number): Promise<void> {

@@ -114,9 +114,10 @@ describe('shutdown()', () => {
     expect(await rival.lock('cart').tryAcquire()).toBeNull();
   });
 
-  it.each(['before', 'after'])('causes no error in an outage for work that was begun %s it', async (when) => {
+  it.each(['before', 'during', 'after'])('causes no error in an outage for work that was begun %s it', async (when) => {
     await cluster.partition(client);
-    if (when === 'after') void client.shutdown();
+    if (when === 'during') void client.shutdown();
+    if (when === 'after') await after(5_000, client.shutdown());
     const work = vi.fn();
     const calls = [
       client.cron('job', '@hourly', work),

@@ -6,10 +6,12 @@ import type { HeldEntry } from '../locks/held-entry.js';
 import { HELD_BY_JOBS } from '../locks/self-wait-warning.js';
 import { DURATION, optionCheck } from '../option-checks.js';
 import { warnOnce } from '../option-warnings.js';
-import { POLL_MS, SHUTDOWN_WAIT_MS, shuttingDown } from './lock-waits.js';
+import { SHUTDOWN_WAIT_MS, shuttingDown } from './lock-waits.js';
 import type { Work } from './work.js';
 
 export const DEFAULT_SHUTDOWN_TIMEOUT_MS = 20_000;
+/** A shutdown polls, so that locks and requests need not report their ends to it. */
+const POLL_MS = 10;
 const MAX_NAMES_IN_WARNING = 10;
 
 export type ShutdownOptions = {
@@ -28,6 +30,7 @@ const checkOptions = optionCheck<ShutdownOptions>('shutdown', { timeoutMs: DURAT
 export class ClientShutdown {
   static readonly of: (core: ClientCore) => ClientShutdown = perClient((core) => new ClientShutdown(core));
   #result: Promise<ShutdownResult> | undefined;
+  #admitMs = Infinity;
   #unfinished: readonly string[] = [];
 
   private constructor(private readonly core: ClientCore) {}
@@ -57,7 +60,8 @@ export class ClientShutdown {
 
   async #drainAndClose(timeoutMs: number): Promise<ShutdownResult> {
     const { closing } = this.core;
-    if (!closing.aborted) await this.#drain(timeoutMs);
+    // A new call gets half of the timeout to finish.
+    await this.drain(timeoutMs, timeoutMs / 2);
     const isCutShort = closing.aborted;
     const closed = this.#close();
     if (!isCutShort && this.#unfinished.length > 0)
@@ -69,17 +73,23 @@ export class ClientShutdown {
     return { unfinished: this.#unfinished };
   }
 
-  async #drain(timeoutMs: number): Promise<void> {
+  /**
+   * Stops the work and waits for it, but leaves the client open.
+   * @param admitMs for how long new calls may get a lock. Once this has been 0, none does any more
+   */
+  async drain(timeoutMs: number, admitMs: number): Promise<void> {
     const { work, queues, requests, config, closing } = this.core;
+    if (closing.aborted) return;
+    this.#admitMs = Math.min(this.#admitMs, admitMs);
     const startMs = queues.nowMs();
     const elapsedMs = (): number => queues.nowMs() - startMs;
     const earlier = { work: work.all, holds: this.#holds() };
     const isEarlierRunning = (): boolean =>
       earlier.work.some(({ isRunning }) => isRunning) || earlier.holds.some((entry) => queues.held.has(entry));
-    // Earlier work may depend on a new call that lacks its async context. Each call gets half of the timeout to finish.
+    // Earlier work may depend on a new call that lacks its async context.
     queues.waits.limit(() =>
       elapsedMs() < SHUTDOWN_WAIT_MS || isEarlierRunning()
-        ? Math.min(SHUTDOWN_WAIT_MS, timeoutMs / 2 - elapsedMs())
+        ? Math.min(SHUTDOWN_WAIT_MS, this.#admitMs - elapsedMs())
         : 0,
     );
     work.shutdown.abort(shuttingDown());

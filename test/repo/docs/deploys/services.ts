@@ -26,6 +26,7 @@ export const SERVICES: Readonly<Record<string, Service>> = {
   'docs/start/tutorial.md 3': { before: 'leading = true' },
   'docs/guide/shutdown.md service': { before: 'await sleep(2_000)' },
   'docs/guide/shutdown.md server': { before: "await pool.query('SELECT 1')", trigger: post('/') },
+  'docs/guide/shutdown.md worker': { before: 'await sleep(500)' },
   'docs/guide/elections.md a': { before: 'await sleep(100)' },
   'docs/guide/cron.md report': { before: 'console.log(`report' },
   'docs/guide/cron.md nest': {

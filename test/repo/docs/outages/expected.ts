@@ -110,6 +110,7 @@ export const EXPECTED: Readonly<Record<string, Effect>> = {
     shown: (burst) => `limits/burst is now ${burst}`,
   }),
   'docs/guide/nest/setup.md app': responds('curl -s -X POST http://127.0.0.1:$PORT/reports', /rebuilt with token/),
+  'docs/guide/shutdown.md worker': holdsLock('queue'),
   'docs/guide/shutdown.md server': responds(`curl -sw '%{http_code}' http://127.0.0.1:$PORT`, /200/),
   'docs/guide/other-languages.md watch': follows(MAX, { shown: (max) => `"value":${max}` }),
   'docs/guide/python.md service': follows('payments/limit', { shown: (limit) => ` ${limit}\n` }),

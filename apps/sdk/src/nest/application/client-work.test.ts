@@ -10,6 +10,15 @@ type Step = () => Promise<void>;
 const CALLS = {
   lock: (client: Latchkey, step: Step) => client.lock('a').run(step),
   timedLock: (client: Latchkey, step: Step) => client.timedLock('a', { ttlMs: 60_000 }).run(step),
+  acquire: async (client: Latchkey, step: Step) => {
+    const lock = await client.lock('a').acquire();
+    await step().then(() => lock.release());
+  },
+  campaign: async (client: Latchkey, step: Step) => {
+    const leadership = await client.election('a').campaign(null);
+    await whenAborted(leadership.signal).then(step);
+    await leadership.resign();
+  },
   runOnce: (client: Latchkey, step: Step) => client.runOnce('a', step),
   join: (client: Latchkey, step: Step) => client.partitions('a', { count: 1, settleMs: 0 }).join(step),
   election: (client: Latchkey, step: Step) =>
@@ -20,6 +29,8 @@ it.each([
   ['lock', true, 'returned'],
   ['timedLock', true, 'returned'],
   ['runOnce', true, 'returned'],
+  ['acquire', true, 'returned'],
+  ['campaign', true, 'returned'],
   ['join', true, 'returned'],
   ['election', false, 'returned'],
   ['timedLock', false, 'destroyed'],
@@ -50,6 +61,25 @@ it('with waitForClientWork, rejects a caller that waits for a busy lock', async 
   const waiting = app.get(Latchkey).lock('busy').acquire().catch(String);
   await Promise.all([app.close(), cluster.advanceTime(3_000)]);
   expect(await waiting).toBe('UnavailableError: the application is shutting down');
+});
+
+it('with waitForClientWork, grants locks in onModuleDestroy, but none once pools may close', async () => {
+  const results: unknown[] = [];
+  const tryLock = async () =>
+    results.push(
+      await client
+        .lock('a')
+        .run(() => 'ran')
+        .catch((error) => error.code),
+    );
+  class Pool {
+    onModuleDestroy = tryLock;
+    onApplicationShutdown = tryLock;
+  }
+  const app = await startReplica({ providers: [Pool] }, { waitForClientWork: true });
+  const client: Latchkey = app.get(Latchkey);
+  await Promise.all([app.close(), cluster.advanceTime(3_000)]);
+  expect(results).toEqual(['ran', 'UNAVAILABLE']);
 });
 
 it('stops the decorated methods at shutdown() of the injected client', async () => {

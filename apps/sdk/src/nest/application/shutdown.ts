@@ -1,7 +1,8 @@
 import { Inject, Injectable } from '@nestjs/common';
+import type { ClientCore } from '../../client-core.js';
 import { CORES } from '../../client-internals.js';
 import { SHUTDOWN_WAIT_MS, shuttingDown } from '../../work/lock-waits.js';
-import { DEFAULT_SHUTDOWN_TIMEOUT_MS } from '../../work/shutdown.js';
+import { ClientShutdown, DEFAULT_SHUTDOWN_TIMEOUT_MS } from '../../work/shutdown.js';
 import { logFailure, logger } from '../logging.js';
 import { RunningWork, TIMED_OUT, withTimeout } from '../../jobs/waiting.js';
 import { ClientFactory } from './client-factory.js';
@@ -61,20 +62,22 @@ export class Shutdown {
     });
     runtime.stop();
     const clientJobs = new RunningWork();
-    const stopped = Promise.all([runtime.work.settled(), this.stopClientJobs(clientJobs)]);
+    const stopped = Promise.all([runtime.work.settled(), this.stopClientJobs(clientJobs, timeoutMs / 2)]);
     // Not the whole time: a method may end only when its provider's `onModuleDestroy` tells it to.
     const isLate = (await withTimeout(stopped, timeoutMs / 2)) === TIMED_OUT;
     const labels = [...(isLate ? runtime.work.labels : []), ...clientJobs.labels];
     if (labels.length > 0) logger.warn(`destroying providers although ${labels.join(', ')} is still running`);
     runtime.providersAreGoingDown();
+    // The hooks that come next may need locks.
+    this.awaitedClient?.queues.waits.limit(() => SHUTDOWN_WAIT_MS);
   }
 
   /** They are kept apart from the decorated methods, so that the deadline does not close the client under a hook that awaits one. */
-  private async stopClientJobs(stopping: RunningWork): Promise<void> {
+  private async stopClientJobs(stopping: RunningWork, limitMs: number): Promise<void> {
     const core = CORES.get(this.runtime.client);
     if (core === undefined) return;
-    const { waitForClientWork, clientJobsAtShutdown } = this.runtime.options;
-    const mode = waitForClientWork === true ? 'wait' : (clientJobsAtShutdown ?? 'keep');
+    if (this.runtime.options.waitForClientWork === true) return ClientShutdown.of(core).drain(limitMs, limitMs);
+    const mode = this.runtime.options.clientJobsAtShutdown ?? 'keep';
     core.work.shutdown.abort(shuttingDown());
     for (const { facts } of core.work.all) {
       if (facts.kind !== 'service') continue;
@@ -85,16 +88,20 @@ export class Shutdown {
           .track(facts.name, facts.stop(mode))
           .catch((error: unknown) => logFailure(`${facts.name} did not stop`, error));
     }
-    if (waitForClientWork === true) {
-      core.queues.waits.limit(() => SHUTDOWN_WAIT_MS);
-      // A caller that waits now may still get its lock, and then needs the providers too.
-      await core.queues.waits.settled();
-      await this.runtime.work.settled();
-    }
     await (mode === 'wait' ? stopping.settled() : core.config.sleeps.outlasts(stopping.settled(), CLIENT_JOBS_WAIT_MS));
   }
 
+  private get awaitedClient(): ClientCore | undefined {
+    return this.runtime.options.waitForClientWork === true ? CORES.get(this.runtime.client) : undefined;
+  }
+
+  private get remainingMs(): number {
+    return Math.max(0, Math.round(this.deadlineMs - performance.now()));
+  }
+
   private async drain(): Promise<void> {
+    // A function that began from now on would lose its pool.
+    if (this.awaitedClient !== undefined) return ClientShutdown.of(this.awaitedClient).drain(this.remainingMs, 0);
     if (this.isOverdue) return this.abandonWork();
     await Promise.race([this.runtime.work.settled(), this.deadline]);
   }
@@ -108,9 +115,9 @@ export class Shutdown {
   }
 
   private async close(): Promise<void> {
-    if (this.runtime.options.waitForClientWork === true) {
+    if (this.awaitedClient !== undefined) {
       clearTimeout(this.deadlineTimer);
-      await this.runtime.client.shutdown({ timeoutMs: Math.max(0, Math.round(this.deadlineMs - performance.now())) });
+      await this.runtime.client.shutdown({ timeoutMs: this.remainingMs });
     } else while (this.runtime.work.labels.length > 0) await this.drain();
     clearTimeout(this.deadlineTimer);
     await this.runtime.client.close();
