@@ -150,3 +150,14 @@ it.for(['checkpoint', 'snapshot', 'truncation'] as const)(
     await expect(calls[call]()).rejects.toMatchObject({ code: 'fenced' });
   },
 );
+
+it('does not confirm a lost claim by requiring a cluster version that the store already has', async () => {
+  const url = await createDatabase();
+  const old = storeAt(url, { nodeId: N1, clusterId: CLUSTER });
+  await old.load();
+  await old.requireClusterVersion(9);
+  await old.load();
+  await loadedStoreAt(url);
+  const [confirmation] = await Promise.allSettled([old.confirmClaim(), old.requireClusterVersion(9)]);
+  expect(confirmation).toMatchObject({ status: 'rejected', reason: { code: 'fenced' } });
+});

@@ -159,7 +159,9 @@ export class PostgresLogStore implements LogStore {
 
   requireClusterVersion(clusterVersion: number): Promise<void> {
     return this.write(async ({ connection, claim, hardState, tail, place }, willWrite) => {
-      if (isMarkedFor(clusterVersion, { format: this.format })) return { hardState, tail, place };
+      // A write also serves the waiting confirmations, which takes a statement.
+      if (isMarkedFor(clusterVersion, { format: this.format }) && !this.confirmations.areWaiting)
+        return { hardState, tail, place };
       willWrite();
       return {
         hardState,
