@@ -36,7 +36,7 @@ export const unknown = withSeverity('unknown');
 
 /** One finding for each warning of a node that has one of `codes`. */
 export function findingsOfWarnings(
-  { nodes }: Evidence,
+  { nodes }: Pick<Evidence, 'nodes'>,
   codes: readonly string[],
   { severity, action }: Pick<Finding, 'severity' | 'action'>,
 ): Finding[] {

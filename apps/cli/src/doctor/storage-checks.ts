@@ -2,6 +2,7 @@ import { SLOW_WRITE_MS } from '@latchkey/contracts';
 import { sizeText } from '../backup/backup-file.js';
 import type { Evidence } from './evidence.js';
 import { error, findingsOfWarnings, unknown, warning, type Finding } from './finding.js';
+import type { NodeEvidence } from './read-directly.js';
 
 const MAX_SLOW_SHARE = 0.01;
 /** On a quiet node, one hiccup is more than that share. */
@@ -40,10 +41,8 @@ export function checkDisk({ nodes }: Evidence): Finding[] {
     if (disk === null)
       return unknown([nodeId], `the metrics of ${nodeId} cannot be read`, 'Allow /metrics in the proxy.');
     // The time of a write includes its way to the database.
-    if (isDelayed) return [];
+    if (isDelayed || !areWritesSlow(disk)) return [];
     const { writes, slowWrites, meanMs } = disk;
-    const stalls = slowWrites >= MIN_SLOW_WRITES && slowWrites > writes * MAX_SLOW_SHARE;
-    if (!stalls && (writes < MIN_WRITES_FOR_MEAN || meanMs <= MAX_MEAN_MS)) return [];
     return warning(
       [nodeId],
       `${nodeId} has a slow disk: log writes average ${Math.round(meanMs)} ms, and ${slowWrites} of ${writes} took over ${SLOW_WRITE_MS} ms`,
@@ -52,12 +51,20 @@ export function checkDisk({ nodes }: Evidence): Finding[] {
   });
 }
 
-export function checkDelays(evidence: Evidence): Finding[] {
-  return findingsOfWarnings(evidence, ['DATABASE_SLOW'], {
-    severity: 'warning',
-    action:
-      "For a queue, give Latchkey a database role of its own, which gets its own pool. For a look-up, check the node's name servers. Otherwise check the network and the database's load.",
-  });
+function areWritesSlow({ writes, slowWrites, meanMs }: NonNullable<NodeEvidence['disk']>): boolean {
+  const stalls = slowWrites >= MIN_SLOW_WRITES && slowWrites > writes * MAX_SLOW_SHARE;
+  return stalls || (writes >= MIN_WRITES_FOR_MEAN && meanMs > MAX_MEAN_MS);
+}
+
+/** A delay fails the run only if writes are slow too. One slow login, as to a database that wakes up, must not stop a deploy. */
+export function checkDelays({ nodes }: Pick<Evidence, 'nodes'>): Finding[] {
+  return nodes.flatMap((node) =>
+    findingsOfWarnings({ nodes: [node] }, ['DATABASE_SLOW'], {
+      severity: node.disk !== null && areWritesSlow(node.disk) ? 'warning' : 'unknown',
+      action:
+        "For a queue, give Latchkey a database role of its own, which gets its own pool. For a look-up, check the node's name servers. Otherwise check the network and the database's load.",
+    }),
+  );
 }
 
 export function checkBloat(evidence: Evidence): Finding[] {
