@@ -46,3 +46,10 @@ it('prefers a fresh result, bridges a temporary failure, and forgets a name that
   }
   expect(await Promise.all(results)).toEqual(['127.0.0.2', '127.0.0.3', '127.0.0.3', 'ENOTFOUND', 'EAI_AGAIN']);
 });
+
+it('accepts a stub of dns.lookup that gives one address, as sockets without autoSelectFamily do', async () => {
+  const { waiting } = heldResolver();
+  const address = addressOf('stubbed.test');
+  waiting.shift()?.(null, '127.0.0.2', 4);
+  expect(await address).toBe('127.0.0.2');
+});

@@ -61,7 +61,11 @@ async function askResolver(host: string): Promise<Outcome> {
   // The hints of `net.connect`.
   const hints = process.platform === 'win32' ? 0 : dns.ADDRCONFIG;
   const outcome = await new Promise<Outcome>((resolve) => {
-    dns.lookup(host, { all: true, hints }, (error, addresses) => resolve({ error, addresses: error ? [] : addresses }));
+    dns.lookup(host, { all: true, hints }, (error, found: LookupAddress[] | string) => {
+      // An application's replacement of `dns.lookup` may ignore `all`, which works while `autoSelectFamily` is off.
+      const addresses = typeof found === 'string' ? [{ address: found, family: isIP(found) }] : found;
+      resolve({ error, addresses: error ? [] : addresses });
+    });
   }).catch((error: Error): Outcome => ({ error, addresses: [] }));
   if (!outcome.error) remember(host, outcome.addresses);
   else if (!isTemporary(outcome)) known.delete(host);
