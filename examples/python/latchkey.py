@@ -516,7 +516,7 @@ class _Nodes:
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
         self._ssl_context, self._attempt_timeout = ssl_context, attempt_timeout
         if ssl_context is None and any(url.scheme == "https" for url in self._urls):
-            self._ssl_context = ssl.create_default_context()
+            self._ssl_context = ssl._create_default_https_context()  # which an application may replace (PEP 476)
         self._turn = 0
         self._latency = 0.0  # how long the latest successful attempt of `call` took
         self._reset()

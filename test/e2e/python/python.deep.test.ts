@@ -316,3 +316,15 @@ describe('the Python example, beside a Node client', () => {
     expect((await nodeWait).fencingToken).toBeGreaterThan(token);
   });
 });
+
+it("uses the application's replacement of Python's default HTTPS context", async () => {
+  // The nodes have no TLS, so only this context can reach them.
+  const script = `import ssl, sys, latchkey
+class Plain(ssl.SSLContext):
+    def wrap_socket(self, sock, **options): return sock
+ssl._create_default_https_context = lambda: Plain(ssl.PROTOCOL_TLS_CLIENT)
+with latchkey.Client(sys.argv[1:]) as client, client.lock("context") as lock:
+    print("a holds", lock.fencing_token)`;
+  const endpoints = cluster.endpoints.map((url) => url.replace('http:', 'https:'));
+  expect(await new Python('-c', [script, ...endpoints]).tokenOf('a')).toBeGreaterThan(0);
+});
