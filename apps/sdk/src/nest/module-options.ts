@@ -25,7 +25,7 @@ export type LatchkeyModuleOptions = ConnectOptions & {
    */
   readonly clientJobsAtShutdown?: 'keep' | 'stop' | 'wait';
   /**
-   * Stops and awaits all work of the injected client before the shutdown hooks, as `shutdown()` does. No lock is granted after the last `onModuleDestroy`.
+   * Stops and awaits all work of the injected client before the shutdown hooks, as `shutdown()` does. No lock is granted once `onApplicationShutdown` begins.
    * It takes the place of `clientJobsAtShutdown`. Default false.
    */
   readonly waitForClientWork?: boolean;

@@ -67,7 +67,7 @@ export class ClientShutdown {
     if (!isCutShort && this.#unfinished.length > 0)
       warnOnce(
         'LATCHKEY_SHUTDOWN_TIMEOUT',
-        `shutdown() cut off ${listed(this.#unfinished)} after ${timeoutMs} ms; end each function and release each hold sooner, or raise timeoutMs`,
+        `shutdown() cut off ${listed(this.#unfinished)} at its timeout; end each function and release each hold sooner, or raise the timeout`,
       );
     await closed;
     return { unfinished: this.#unfinished };

@@ -63,7 +63,7 @@ it('with waitForClientWork, rejects a caller that waits for a busy lock', async 
   expect(await waiting).toBe('UnavailableError: the application is shutting down');
 });
 
-it('with waitForClientWork, grants locks in onModuleDestroy, but none once pools may close', async () => {
+it('with waitForClientWork, grants locks while requests are served, but none once pools may close', async () => {
   const results: unknown[] = [];
   const tryLock = async () =>
     results.push(
@@ -74,12 +74,13 @@ it('with waitForClientWork, grants locks in onModuleDestroy, but none once pools
     );
   class Pool {
     onModuleDestroy = tryLock;
+    beforeApplicationShutdown = tryLock;
     onApplicationShutdown = tryLock;
   }
   const app = await startReplica({ providers: [Pool] }, { waitForClientWork: true });
   const client: Latchkey = app.get(Latchkey);
   await Promise.all([app.close(), cluster.advanceTime(3_000)]);
-  expect(results).toEqual(['ran', 'UNAVAILABLE']);
+  expect(results).toEqual(['ran', 'ran', 'UNAVAILABLE']);
 });
 
 it('stops the decorated methods at shutdown() of the injected client', async () => {

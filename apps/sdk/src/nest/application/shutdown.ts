@@ -19,7 +19,7 @@ export class Shutdown {
     // Database modules close their pools in `onApplicationShutdown`, which comes next.
     () => this.drain(),
     // Servers and queue workers may have started more calls since.
-    () => this.drain(),
+    () => this.drainBeforePoolsClose(),
     () => this.close(),
   ];
   private readonly stepsByHook = new Map<string, Promise<void> | undefined>();
@@ -68,8 +68,8 @@ export class Shutdown {
     const labels = [...(isLate ? runtime.work.labels : []), ...clientJobs.labels];
     if (labels.length > 0) logger.warn(`destroying providers although ${labels.join(', ')} is still running`);
     runtime.providersAreGoingDown();
-    // The hooks that come next may need locks.
-    this.awaitedClient?.queues.waits.limit(() => SHUTDOWN_WAIT_MS);
+    // Hooks and accepted requests may need locks. The last quarter of the time is for their functions to finish.
+    this.awaitedClient?.queues.waits.limit(() => Math.min(SHUTDOWN_WAIT_MS, this.remainingMs - timeoutMs / 4));
   }
 
   /** They are kept apart from the decorated methods, so that the deadline does not close the client under a hook that awaits one. */
@@ -100,10 +100,14 @@ export class Shutdown {
   }
 
   private async drain(): Promise<void> {
-    // A function that began from now on would lose its pool.
-    if (this.awaitedClient !== undefined) return ClientShutdown.of(this.awaitedClient).drain(this.remainingMs, 0);
     if (this.isOverdue) return this.abandonWork();
     await Promise.race([this.runtime.work.settled(), this.deadline]);
+  }
+
+  /** With `waitForClientWork`, no lock is granted from now on, because its function would lose its pool. */
+  private drainBeforePoolsClose(): Promise<void> {
+    const core = this.awaitedClient;
+    return core === undefined ? this.drain() : ClientShutdown.of(core).drain(this.remainingMs, 0);
   }
 
   private async abandonWork(): Promise<void> {
@@ -111,7 +115,7 @@ export class Shutdown {
     if (work.labels.length === 0) return;
     logger.warn(`shutdownTimeoutMs has passed; releasing the locks of ${work.labels.join(', ')}`);
     work.abandon();
-    await client.close();
+    await (this.awaitedClient === undefined ? client.close() : client.shutdown({ timeoutMs: 0 }));
   }
 
   private async close(): Promise<void> {
