@@ -35,7 +35,7 @@ const BEFORE_RELEASE = [
   // These test the simulator. The gate has the sweep, and a sample of mutants.
   /^test\/raft\/simulation\/(determinism|fleet)\.deep/,
   // The gate checks the links, commands and types of every page, and runs the other pages.
-  /^test\/repo\/docs\/(site\/browser|examples\/(nest|operate|recipes|reference))\./,
+  /^test\/repo\/docs\/(site\/browser|examples\/(configuration|nest|operate|recipes|reference))\./,
   // The gate signs in to the dashboard, and checks that it shows no secret.
   /^test\/e2e\/dashboard\/(cluster|config|drafts|job-controls|jobs|locks|origins|peers|plan|rollouts)\.deep/,
   // Procedures and examples that restart many nodes. The gate tests their parts.
