@@ -15,8 +15,9 @@ globalThis.doWork = globalThis.chargeCustomer = () => sleep(20);
 if (borrows('latchkey')) {
   const { connect } = await import('@latchkey/sdk');
   globalThis.latchkey = await connect({ endpoints, token });
-  // A shutdown would wait for a hold that the block does not release.
-  closers.push(() => (source.includes('.acquire(') ? globalThis.latchkey.close() : globalThis.latchkey.shutdown()));
+  // A shutdown would wait for a hold that the block does not release, and for a function that is shown to hang.
+  const neverEnds = /\.(acquire|tryAcquire|campaign)\(|\/\/ hangs/.test(source);
+  closers.push(() => (neverEnds ? globalThis.latchkey.close() : globalThis.latchkey.shutdown()));
 }
 if (borrows('pool')) {
   const { Pool } = await import('pg');
