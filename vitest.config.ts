@@ -7,7 +7,7 @@ import { checkRequirements } from './test/support/requirements.js';
 import { SkipReporter } from './test/support/skip-reporter.js';
 import { SlowFirstSequencer } from './test/support/slow-first-sequencer.js';
 import { SlowestFilesReporter } from './test/support/slowest-files-reporter.js';
-import { findTestFiles, type Suite } from './test/support/suites.js';
+import { findTestFiles, isIsolated, type Kind, kindOf } from './test/support/suites.js';
 import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
 
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
@@ -16,32 +16,29 @@ const ALIASES: Record<string, [string]> = JSON.parse(readFileSync(source('./tsco
 
 const requirements = await checkRequirements();
 
-/** The scripts of `.ci/run` pass `--mode=gate`, and `test:release` passes `--mode=release`. Without a mode, any file runs whole. */
-const mode = /--mode[= ](\w+)/.exec(process.argv.join(' '))?.[1] ?? '';
-process.env['TEST_MODE'] = mode;
-const isRelease = mode === 'release';
-const files = findTestFiles(source('.')).filter((file) =>
-  isRelease ? file.isInRelease : mode !== 'gate' || file.isInGate,
-);
-
-/** Outside `test:release`, the slowest suites run only when the command line names them or one of their files. */
 const isNamed = (part: string): boolean => process.argv.slice(2).some((argument) => argument.includes(part));
-const isMutationRun = process.env['LATCHKEY_MUTANT'] !== undefined;
-const isDeep = isRelease || isMutationRun || isNamed('.deep');
 
-/** Two projects: the files that share their processes, and the few that cannot. */
-function suite(name: Suite, options: TestUserConfig = {}): ViteUserConfig[] {
-  return [false, true].flatMap((isolate) => {
-    const include = files
-      .filter((file) => file.suite === name && file.needsOwnProcess === isolate)
-      .map(({ path }) => path);
-    return include.length === 0
-      ? []
-      : project({ name: isolate ? `${name}-isolated` : name, include, isolate, ...options });
-  });
+/** These tests need a cluster, so they run only when the command line names their folder. */
+const KUBERNETES = 'test/distribution/kubernetes';
+/** These tests need the builds of releases, which other tests should not wait for. */
+const UPGRADE = 'test/distribution/upgrade/';
+const files = findTestFiles(source('.')).filter((path) => !path.startsWith(KUBERNETES) || isNamed(KUBERNETES));
+
+/** Vitest sets isolation and global setup per project, so a kind has up to four. */
+function projectsOf(kind: Kind, testTimeout: number): ViteUserConfig[] {
+  return [true, false].flatMap((isUpgrade) =>
+    [false, true].flatMap((isolate) => {
+      const include = files.filter(
+        (path) => kindOf(path) === kind && path.startsWith(UPGRADE) === isUpgrade && isIsolated(path) === isolate,
+      );
+      const name = `${kind}${isUpgrade ? '-upgrade' : ''}${isolate ? '-isolated' : ''}`;
+      const globalSetup = isUpgrade ? [`${UPGRADE}released-build.ts`] : [];
+      return include.length === 0 ? [] : project(kind, { name, include, isolate, globalSetup, testTimeout });
+    }),
+  );
 }
 
-function project(options: TestUserConfig): ViteUserConfig {
+function project(kind: Kind, options: TestUserConfig): ViteUserConfig {
   return {
     plugins: [mutationPlugin(), plainExports()],
     resolve: {
@@ -56,11 +53,10 @@ function project(options: TestUserConfig): ViteUserConfig {
       // Most objects of a test die young, if they get the time.
       execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32', ...LATE_OPTIMIZING],
       // Node parses these certificates at every start, which can double the time of a short process. Only npm needs them.
-      env: { NODE_EXTRA_CA_CERTS: '', NPM_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' },
+      env: { NODE_EXTRA_CA_CERTS: '', NPM_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '', TEST_KIND: kind },
       tags: requirements,
       provide: { hasPostgres: requirements.some(({ name, skip }) => name === 'postgres' && skip !== true) },
       // A test that starts nodes waits for them for up to a minute on a busy machine.
-      testTimeout: 120_000,
       hookTimeout: 120_000,
       expect: { poll: { timeout: 60_000, interval: 50 } },
       ...options,
@@ -68,21 +64,9 @@ function project(options: TestUserConfig): ViteUserConfig {
   };
 }
 
-const UPGRADE: TestUserConfig = { testTimeout: 300_000, globalSetup: 'test/release/upgrade/released-build.ts' };
-
 export default defineConfig({
   test: {
-    projects: [
-      suite('unit'),
-      suite('integration'),
-      suite('system'),
-      isDeep ? suite('deep', { testTimeout: 300_000 }) : [],
-      // Last, and one at a time: each uses both cores, and would starve beside other workers.
-      isDeep ? suite('deep-sweep', { testTimeout: 300_000, maxWorkers: 1, sequence: { groupOrder: 1 } }) : [],
-      isRelease || isNamed('test/release/upgrade') ? suite('upgrade', UPGRADE) : [],
-      isRelease || isMutationRun || isNamed('.release') ? suite('release', { testTimeout: 300_000 }) : [],
-      isNamed('test/release/kubernetes') ? suite('kubernetes', { testTimeout: 900_000 }) : [],
-    ].flat(),
+    projects: [projectsOf('quick', 120_000), projectsOf('system', 300_000), projectsOf('release', 300_000)].flat(),
     globalSetup: 'test/support/run-postgres.ts',
     reporters: ['default', new SlowestFilesReporter(), new SkipReporter()],
     // Vitest shuffles only with a sequencer of its own.

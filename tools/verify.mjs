@@ -9,7 +9,7 @@ const bin = (name) => fileURLToPath(new URL(`../node_modules/.bin/${name}`, impo
 const CHECKS = [
   // The linter needs the types anyway, and has TypeScript's native compiler report their errors.
   ['types and lint', bin('oxlint'), ['--type-aware', '--type-check', '--quiet', '--ignore-pattern', '/examples']],
-  // These import the packages by name, so test/release/packages compiles them after an install.
+  // These import the packages by name, so test/distribution/packages compiles them after an install.
   ['lint of the examples', bin('oxlint'), ['--type-aware', '--quiet', 'examples']],
   [
     'imports',
@@ -19,7 +19,6 @@ const CHECKS = [
   ['unused code', bin('knip'), ['--no-progress']],
   ['format', bin('prettier'), ['--check', '--log-level', 'warn', '.']],
   ['SDK reference', process.execPath, ['tools/sdk-reference.mjs', '--check']],
-  ['tidy', bin('vitest'), ['run', 'test/repo/rules', '--reporter', 'dot']],
 ];
 
 const failed = [];

@@ -2,7 +2,7 @@
 // and `test:release` runs it whole.
 
 /** Set by vitest.config.ts. */
-export const IS_GATE: boolean = process.env['TEST_MODE'] === 'gate';
+export const IS_GATE: boolean = process.env['TEST_KIND'] !== 'release';
 
 /** All cases, or in the gate only those that it `keeps`. */
 export function narrowInGate<Case>(cases: readonly Case[], keeps: (each: Case) => boolean): readonly Case[] {

@@ -2,16 +2,16 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** Files below `test/` that can take minutes, by the start of their path, in the order in which they start. */
 const SLOW_FILES = [
-  'release/packages/installs.',
-  'release/packages/latchkey.',
-  'release/packages/nest-cli.',
-  'release/upgrade/rolling/',
+  'distribution/packages/installs.',
+  'distribution/packages/latchkey.',
+  'distribution/packages/nest-cli.',
+  'distribution/upgrade/rolling/',
   'repo/docs/examples/',
   'repo/docs/site/browser.',
   'raft/simulation/fleet.',
   'raft/simulation/partitions.',
   'raft/mutation/sample.',
-  'release/packages/older-peers.',
+  'distribution/packages/older-peers.',
 ];
 
 /** In a clean checkout Vitest knows no times and starts the largest files first, so a short, slow one would run last. */

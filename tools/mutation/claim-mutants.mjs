@@ -78,7 +78,7 @@ export const CLAIM_MUTANTS = [
     file: 'libs/storage-postgres/src/log/log-writer.ts',
     find: 'ctid = $2::tid AND epoch = $1',
     replace: 'ctid = $2::tid AND epoch >= $1',
-    tests: ['libs/storage-postgres/src/postgres-log-store-claim.test.ts'],
+    tests: ['libs/storage-postgres/src/postgres-log-store-claim.system.test.ts'],
   },
   {
     id: 'spare-connection-confirms-any-owner',
@@ -86,7 +86,7 @@ export const CLAIM_MUTANTS = [
     file: 'libs/storage-postgres/src/identity/spare-confirmation.ts',
     find: 'return rowCount === 1;',
     replace: 'return true;',
-    tests: ['libs/storage-postgres/src/postgres-log-store-claim.test.ts'],
+    tests: ['libs/storage-postgres/src/postgres-log-store-claim.system.test.ts'],
   },
   {
     id: 'embedded-store-confirms-unread',
@@ -94,7 +94,7 @@ export const CLAIM_MUTANTS = [
     file: 'libs/storage-lmdb/src/log/lmdb-log-store.ts',
     find: '{\n    this.directory.owned();',
     replace: '{',
-    tests: ['test/contracts/conformance/lmdb-stores.test.ts'],
+    tests: ['test/contracts/conformance/lmdb-stores.isolated.test.ts'],
   },
   {
     id: 'key-value-store-confirms-unread',

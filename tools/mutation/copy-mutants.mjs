@@ -1,4 +1,4 @@
-const tests = ['test/simulator/copies/copies.test.ts'];
+const tests = ['test/simulator/copies/copies.isolated.test.ts'];
 const VERDICT = { file: 'libs/replica/src/copies/verdict.ts', tests };
 const ROLL_CALL = { file: 'libs/replica/src/copies/roll-call.ts', tests };
 const IDENTITY = { file: 'apps/sdk/src/connection/cluster-identity.ts', tests };

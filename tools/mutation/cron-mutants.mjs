@@ -1,6 +1,6 @@
 const RUNS = ['apps/sdk/src/cron/cron-run.test.ts'];
 const CONTROLS = ['apps/sdk/src/cron/job-handle.test.ts'];
-const RELEASED = ['apps/sdk/src/cron/released-programs.test.ts'];
+const RELEASED = ['apps/sdk/src/cron/released-programs.isolated.test.ts'];
 const FOUND = ['apps/sdk/src/cron/record-changes.test.ts'];
 
 /** Mistakes against the laws of cron jobs and `runOnce`. */
@@ -267,6 +267,6 @@ export const CRON_MUTANTS = [
     file: 'apps/sdk/src/once/run-once.ts',
     find: '() => callJob(work, held)',
     replace: '() => entry.release().then(() => callJob(work, held))',
-    tests: ['apps/sdk/src/once/run-once.test.ts'],
+    tests: ['apps/sdk/src/once/run-once.isolated.test.ts'],
   },
 ];

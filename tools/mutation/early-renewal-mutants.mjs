@@ -1,4 +1,4 @@
-const tests = ['test/raft/simulation/early-renewals.deep.test.ts'];
+const tests = ['test/raft/simulation/early-renewals.system.test.ts'];
 const RENEWALS = { file: 'libs/node-service/src/early-renewals/early-renewals.ts', tests };
 const EFFECTS = { file: 'libs/state-machine/src/preview/command-effects.ts', tests };
 const PREVIEW = {

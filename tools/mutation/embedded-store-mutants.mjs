@@ -1,5 +1,5 @@
-const SYNC_REQUESTS = ['libs/storage-lmdb/src/sync-requests.test.ts'];
-const POWER_LOSS = ['libs/storage-lmdb/src/segments/power-loss.test.ts'];
+const SYNC_REQUESTS = ['libs/storage-lmdb/src/sync-requests.isolated.test.ts'];
+const POWER_LOSS = ['libs/storage-lmdb/src/segments/power-loss.system.test.ts'];
 const SEGMENTS = ['libs/storage-lmdb/src/segments/segments.test.ts'];
 const REPLACED_FILES = ['libs/storage-lmdb/src/replaced-files.test.ts'];
 

@@ -1,6 +1,6 @@
 const FENCING = 'apps/sdk/src/fencing';
-const LAW = ['test/e2e/fencing/fence-law.test.ts'];
-const only = (name) => ['test/e2e/fencing/fenced-write.test.ts', `--testNamePattern=${name}`];
+const LAW = ['test/e2e/fencing/fence-law.isolated.test.ts'];
+const only = (name) => ['test/e2e/fencing/fenced-write.isolated.test.ts', `--testNamePattern=${name}`];
 
 /** Mistakes in `fencedWrite`. Their tests need Postgres. */
 export const FENCING_MUTANTS = [

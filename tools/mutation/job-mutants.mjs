@@ -3,7 +3,7 @@ const FAULTS = ['apps/sdk/src/partitions/faults.test.ts'];
 const MOVES = ['apps/sdk/src/partitions/moves.test.ts'];
 const simulated = (incident) => ['test/simulator/partitions/availability.test.ts', `--testNamePattern=${incident}`];
 const ASSIGNMENT = ['apps/sdk/src/partitions/assignment.test.ts'];
-const ONCE = ['apps/sdk/src/once/run-once.test.ts'];
+const ONCE = ['apps/sdk/src/once/run-once.isolated.test.ts'];
 const CRON = ['apps/sdk/src/cron/cron-job.test.ts'];
 
 /** Mistakes in partitions, `runOnce` and cron jobs. */

@@ -1,10 +1,10 @@
 const WATCH = {
   file: 'libs/node-service/src/standby/roster-watch.ts',
-  tests: ['test/raft/simulation/pooled-standbys.deep.test.ts'],
+  tests: ['test/raft/simulation/pooled-standbys.system.test.ts'],
 };
 const STORAGE = 'libs/storage-postgres/src';
-const ON_WIRE = [`${STORAGE}/connection/shared-wire.test.ts`];
-const ON_ROSTER = [`${STORAGE}/standby/pooled-roster.test.ts`];
+const ON_WIRE = [`${STORAGE}/connection/shared-wire.system.test.ts`];
+const ON_ROSTER = [`${STORAGE}/standby/pooled-roster.system.test.ts`];
 const SCOPE = `${STORAGE}/connection/transaction-scope.ts`;
 
 /** Mistakes with the sessions that a pooler shares. */
@@ -37,7 +37,7 @@ export const POOLER_MUTANTS = [
     file: `${STORAGE}/connection/session-setup.ts`,
     find: ' AND ${hasLoginMark}',
     replace: '',
-    tests: [`${STORAGE}/connection/store-connection.test.ts`],
+    tests: [`${STORAGE}/connection/store-connection.system.test.ts`],
   },
   {
     id: 'setting-outlasts-its-transaction',
@@ -61,7 +61,7 @@ export const POOLER_MUTANTS = [
     file: SCOPE,
     find: "ELSE '${SERVER_CHANGED}'",
     replace: "ELSE 'role'",
-    tests: [`${STORAGE}/pooled-store.test.ts`],
+    tests: [`${STORAGE}/pooled-store.system.test.ts`],
   },
   {
     id: 'heartbeat-copied',

@@ -1,7 +1,7 @@
-const tests = ['test/raft/simulation/standbys.deep.test.ts'];
+const tests = ['test/raft/simulation/standbys.system.test.ts'];
 const ELECTION = { file: 'libs/node-service/src/standby/election.ts', tests };
 const WATCH = { file: 'libs/node-service/src/standby/roster-watch.ts', tests };
-const ON_POSTGRES = ['libs/storage-postgres/src/standby/postgres-roster.test.ts'];
+const ON_POSTGRES = ['libs/storage-postgres/src/standby/postgres-roster.system.test.ts'];
 
 /** Mistakes in the election of standbys. Those of the confirmed claim are in claim-mutants.mjs. */
 export const STANDBY_MUTANTS = [

@@ -1,4 +1,4 @@
-const tests = ['test/raft/simulation/standbys.deep.test.ts'];
+const tests = ['test/raft/simulation/standbys.system.test.ts'];
 const STANCE = { file: 'libs/node-service/src/standby/stance.ts', tests };
 const SUCCESSION = { file: 'libs/node-service/src/standby/succession.ts', tests };
 const ELECTION = { file: 'libs/node-service/src/standby/election.ts', tests };

@@ -17,7 +17,7 @@ const optional = (wanted: string, fits: Rule['fits']): Rule => ({
   fits: (value) => value === undefined || fits(value),
 });
 
-/** Any value has a meaning, or the call's own code or the node refuses a wrong one. `wrong-values.release.test.ts` checks that. */
+/** Any value has a meaning, or the call's own code or the node refuses a wrong one. `wrong-values.isolated.release.test.ts` checks that. */
 export const CHECKED_LATER: Rule = { wanted: 'anything', fits: () => true };
 export const FLAG: Rule = optional('true or false', (value) => typeof value === 'boolean');
 /** For a flag that counts any truthy value as true, which the text "false" of an environment variable is. */

@@ -11,7 +11,7 @@ import { VERSION } from '@latchkey/node-service';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { SECTIONS } from '../../../libs/state-machine/src/rows/state-rows.js';
-import { Fixtures } from '../../release/compatibility/fixture.js';
+import { Fixtures } from '../../distribution/compatibility/fixture.js';
 import { callCli } from '../../support/in-process-cli.js';
 import { run } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';

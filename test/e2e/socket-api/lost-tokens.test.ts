@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { httpCall } from '../../release/compatibility/http-call.js';
+import { httpCall } from '../../distribution/compatibility/http-call.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { LONG_MS, PATIENT, StockClient } from './stock-client.js';
 

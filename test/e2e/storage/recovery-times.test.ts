@@ -6,7 +6,7 @@ import { readSettings } from '../../../apps/server/src/settings/read-settings.js
 import { ServiceCluster } from '../../support/service-cluster.js';
 
 // The times of docs/operate/database-failures.md, in virtual time and with a server's default timeouts.
-// The database-failures*.deep tests cause the same failures in Postgres.
+// The database-failures* tests cause the same failures in Postgres.
 const STALL_MS = 3_000;
 const ABANDON_MS = 6_000;
 const MAX_RELOAD_PAUSE_MS = 2_000;

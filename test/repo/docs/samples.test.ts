@@ -8,7 +8,7 @@ const PAGES = readDocuments(/^(?!docs\/reference\/sdk\/).*\.md$/);
 
 describe('samples in the documentation', () => {
   it('compile against the current API', { timeout: 300_000 }, () => {
-    // That package needs Nest 11, so test/release/packages/neighbours.deep.test.ts compiles and runs its sample.
+    // That package needs Nest 11, so test/distribution/packages/neighbours.release.test.ts compiles and runs its sample.
     const samples = PAGES.flatMap((page) => codeBlocks(page, /^(ts|typescript)$/)).filter(
       ({ text }) => !text.includes("from '@openfeature/nestjs-sdk'"),
     );

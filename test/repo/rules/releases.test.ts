@@ -2,11 +2,11 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { VERSION } from '@latchkey/node-service';
-import { Fixtures } from '../../release/compatibility/fixture.js';
-import { FORMATS, isAtLeast, isLastOfItsFormats, isPrevious, seriesOf, VERSIONS } from '../../release/releases.js';
+import { Fixtures } from '../../distribution/compatibility/fixture.js';
+import { FORMATS, isAtLeast, isLastOfItsFormats, isPrevious, seriesOf, VERSIONS } from '../../distribution/releases.js';
 import { readSource, ROOT, typescriptFiles } from './source-files.js';
 
-const FIXTURES = join(ROOT, 'test/release/compatibility/fixtures');
+const FIXTURES = join(ROOT, 'test/distribution/compatibility/fixtures');
 
 describe('the list of releases', () => {
   it('has every earlier version of the changelog, in order, each with its formats and fixtures', () => {

@@ -29,17 +29,17 @@ it('runs every test file whole exactly once, in .ci/run or in test:release, exce
 
 it('lets no helper leave cases out of the gate, because test:release would not know which files to run', () => {
   // That one only chooses what to build.
-  expect(narrowed.filter((path) => !isTest(path))).toEqual(['test/release/upgrade/released-build.ts']);
+  expect(narrowed.filter((path) => !isTest(path))).toEqual(['test/distribution/upgrade/released-build.ts']);
 });
 
 it('keeps stored data, released surfaces, an upgrade, kills, a sweep and some mutants in the gate', () => {
   const kept = [
-    ...typescriptFiles().filter((path) => isTest(path) && path.startsWith('test/release/compatibility/')),
-    'test/release/upgrade/rolling/since-0-4.test.ts',
-    'test/e2e/cluster/failover.deep.test.ts',
-    'test/e2e/storage/durability-rounds.deep.test.ts',
-    'test/raft/simulation/sweep.deep.test.ts',
-    'test/raft/mutation/sample.deep.test.ts',
+    ...typescriptFiles().filter((path) => isTest(path) && path.startsWith('test/distribution/compatibility/')),
+    'test/distribution/upgrade/rolling/since-0-4.test.ts',
+    'test/e2e/cluster/failover.test.ts',
+    'test/e2e/storage/durability-rounds.test.ts',
+    'test/raft/simulation/sweep.system.test.ts',
+    'test/raft/mutation/sample.system.test.ts',
   ];
   expect(kept.filter((path) => !gate.includes(path))).toEqual([]);
 });

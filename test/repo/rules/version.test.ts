@@ -7,7 +7,7 @@ import {
   peerProtocolVersion,
   protocolVersionFor,
 } from '../../../libs/transport-socketio/src/handshake/peer-handshake.js';
-import { FORMATS, seriesOf } from '../../release/releases.js';
+import { FORMATS, seriesOf } from '../../distribution/releases.js';
 import { readSource } from './source-files.js';
 
 /** Read from the source text, because most of these constants are private to their library. */

@@ -37,14 +37,15 @@ describe('workspace', () => {
     expect(projectsOf('library')).toEqual(folders('libs'));
   });
 
-  it('keeps the tests that span parts in seven folders, and those of test/e2e in a folder per feature', () => {
+  it('keeps the tests that span parts in eight folders, and those of test/e2e in a folder per feature', () => {
     expect(readdirSync(`${ROOT}/test`).toSorted()).toEqual([
       'contracts',
+      'distribution',
       'e2e',
       'raft',
-      'release',
       'repo',
       'simulator',
+      'smoke',
       'support',
     ]);
     expect(readdirSync(`${ROOT}/test/e2e`).toSorted()).toEqual(folders('test/e2e'));

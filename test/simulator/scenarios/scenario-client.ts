@@ -9,7 +9,7 @@ import { keepSecret } from './secret-scenarios.js';
 import { revokeToken } from './auth-scenarios.js';
 import { rollOut } from './rollout-scenarios.js';
 
-/** Together they use every operation of the client wire (test/raft/simulation/operations.test.ts). */
+/** Together they use every operation of the client wire (test/raft/simulation/operations.system.test.ts). */
 const SCENARIOS: readonly Scenario[] = [
   readRange,
   readPast,

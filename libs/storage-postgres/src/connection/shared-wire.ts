@@ -1,5 +1,5 @@
 // Works below node-postgres' client, so that the store, TypeORM and the client itself see a session of their own. Like
-// pg-internals.ts, it relies on undocumented parts of the library, and shared-wire.test.ts fails if they change.
+// pg-internals.ts, it relies on undocumented parts of the library, and shared-wire.system.test.ts fails if they change.
 import type { BindConfig, Connection, QueryParse } from 'pg';
 import { CHECK_COLUMN, SERVER_CHANGED, type TransactionScope } from './transaction-scope.js';
 

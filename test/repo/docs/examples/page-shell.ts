@@ -10,7 +10,7 @@ export type Terminal = ReturnType<typeof open>;
 
 /**
  * A project in which `latchkey` and `@latchkey/sdk` resolve to the build, and other packages to those of the repository.
- * test/release/packages installs the tarballs.
+ * test/distribution/packages installs the tarballs.
  */
 export function linkedProject(): string {
   const parent = scratchDirectory();

@@ -3,7 +3,7 @@
 // Needs a Docker engine; says that it skipped when there is none.
 // Run by `npm run test:compose`.
 //
-//   node test/release/compose/compose.mjs [--keep]        --keep: leave the stack running
+//   node test/distribution/compose/compose.mjs [--keep]        --keep: leave the stack running
 import { execFileSync, spawnSync } from 'node:child_process';
 import { strict as assert } from 'node:assert';
 import { randomBytes } from 'node:crypto';

@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as Sdk from '@latchkey/sdk';
-import { IS_GATE } from '../../support/gate.js';
+import type { TestProject } from 'vitest/node';
 import { COMMITS, isPrevious, seriesOf, VERSIONS } from '../releases.js';
 
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
@@ -12,15 +12,15 @@ const CACHE = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), '
 
 export type Release = Readonly<Record<'version' | 'commit' | 'variable' | 'root' | 'server' | 'cli' | 'sdk', string>>;
 
-const isBuilt = (version: string): boolean => !IS_GATE || isPrevious({ version });
+const isBuilt = (version: string, kind: string | undefined): boolean => kind !== 'system' || isPrevious({ version });
 
 function releaseOf([version, commit]: readonly [string, string]): Release {
   // Names a built checkout to use in place of the cache.
   const variable = `RELEASED_BUILD_${seriesOf(version).replace('.', '_')}`;
   const path = (file: string): string => {
     // Otherwise the test would pass wherever an earlier run has left that build in the cache.
-    if (!isBuilt(version))
-      throw new Error(`the gate does not build ${version}; use outsideGate, or a *.release.test.ts`);
+    if (!isBuilt(version, process.env['TEST_KIND']))
+      throw new Error(`the gate does not build ${version}; use a *.release.test.ts`);
     return resolve(process.env[variable] || join(CACHE, `release-${commit.slice(0, 12)}`), file);
   };
   return {
@@ -64,8 +64,8 @@ export function importReleasedSdk({ sdk }: Release = RELEASE_0_1): Promise<typeo
 }
 
 /** Vitest's global setup: builds each released commit with its own lock file, unless that build is cached. */
-export async function setup(): Promise<void> {
-  const builds = RELEASES.filter(({ version }) => isBuilt(version)).map(build);
+export async function setup({ config }: TestProject): Promise<void> {
+  const builds = RELEASES.filter(({ version }) => isBuilt(version, config.env['TEST_KIND'])).map(build);
   // If one fails, the others must still get to remove their drafts.
   await Promise.allSettled(builds);
   await Promise.all(builds);

@@ -1,4 +1,4 @@
-// What a call does with a wrong value. `wrong-values.release.test.ts` checks that none goes unreported.
+// What a call does with a wrong value. `wrong-values.isolated.release.test.ts` checks that none goes unreported.
 import { beforeEach, expect, it, vi } from 'vitest';
 import { InvalidArgumentError, LockHeldError, SECRET_MASK } from './index.js';
 import { track } from './test-support/client-world.js';
