@@ -16,7 +16,7 @@ import { EARLY_RENEWAL_MUTANTS } from './early-renewal-mutants.mjs';
 import { TAKEOVER_MUTANTS } from './takeover-mutants.mjs';
 
 const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
-  (part) => `libs/storage-postgres/src/postgres-log-store${part}.test.ts`,
+  (part) => `libs/storage-postgres/src/postgres-log-store${part}.system.test.ts`,
 );
 
 /**
