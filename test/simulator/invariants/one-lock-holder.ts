@@ -3,7 +3,7 @@ import type { AppliedFact, Invariant, Report } from './invariant.js';
 
 /**
  * A lock has at most one holder at each log index, and is granted only when it is free.
- * Source: docs/reference/consistency.md.
+ * Source: docs/reference/guarantees.md.
  */
 export class OneLockHolder implements Invariant {
   readonly name = 'oneLockHolder';

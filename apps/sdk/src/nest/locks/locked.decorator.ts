@@ -35,7 +35,10 @@ export type LockedOptions = {
   readonly owner?: unknown;
 };
 
-/** The defaults of `@WithLock` are no limit for `waitMs`, `reentrant: true` and `deadlockTimeoutMs: 0`. */
+/**
+ * The defaults of `@WithLock` are no limit for `waitMs`, `reentrant: true` and `deadlockTimeoutMs: 0`.
+ * @deprecated Use `LockedOptions` with `@Locked`.
+ */
 export type WithLockOptions = LockedOptions;
 
 const DEFAULTS = {
