@@ -18,6 +18,11 @@ export function isIsolated(path: string): boolean {
   return path.includes('.isolated.');
 }
 
+/** The path without the suffixes that say how the file runs. */
+export function stemOf(path: string): string {
+  return path.replace(/(\.isolated)?(\.system|\.release)?\.test\.ts$/, '');
+}
+
 export function findTestFiles(root: string): string[] {
   return ['apps', 'libs', 'test', 'tools']
     .flatMap((folder) =>

@@ -1,7 +1,8 @@
-import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { LIMITS } from '../../repo/docs/generated/limits.js';
 import { LOAD_LIMITS } from '../../repo/docs/generated/overload.js';
+import { ROOT } from '../../repo/rules/source-files.js';
+import { findTestFiles, stemOf } from '../../support/suites.js';
 import { LOAD_CASES } from './load-cases.js';
 import { REQUEST_CASES } from './request-cases.js';
 import { SETTING_CASES } from './setting-cases.js';
@@ -10,8 +11,6 @@ import { TESTED_ELSEWHERE } from './tested-elsewhere.js';
 import { TIMEOUT_CASES } from './timeout-cases.js';
 import { TRANSPORT_CASES } from './transport-cases.js';
 import { UPLOAD_CASES } from './upload-cases.js';
-
-const ROOT = new URL('../../../', import.meta.url);
 
 const ROWS = [...Object.values(LIMITS).flat(), ...LOAD_LIMITS].map(({ cells: [scope, limit, , refusal], figures }) => ({
   name: `${scope}: ${limit}`,
@@ -48,5 +47,6 @@ it('every case expects the value and the code of its row', () => {
 });
 
 it('every file in tested-elsewhere.ts exists', () => {
-  expect(TESTED_ELSEWHERE.filter(([, path]) => !existsSync(new URL(`${path}.test.ts`, ROOT)))).toEqual([]);
+  const stems = findTestFiles(ROOT).map(stemOf);
+  expect(TESTED_ELSEWHERE.filter(([, path]) => !stems.includes(path))).toEqual([]);
 });

@@ -1,4 +1,5 @@
 import type { RunnerTask } from 'vitest';
+import { stemOf } from '../../support/suites.js';
 
 const COMPACTOR = 'libs/node-service/src/history/history-compactor';
 const LOCKS = 'libs/state-machine/src/locks/lock-enter';
@@ -7,7 +8,7 @@ const FLEET = 'test/contracts/limits/fleet';
 
 /**
  * Rows that no single node reaches in seconds, or that are the same on every front because they refuse no request. Each names a test
- * file, without `.test.ts`, and words from the title of the test that exceeds the limit. That file's run fails unless it has such
+ * file, without its suffixes, and words from the title of the test that exceeds the limit. That file's run fails unless it has such
  * a test; see `assertLimitsTested`.
  */
 export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, title: string])[] = [
@@ -80,7 +81,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
 export function assertLimitsTested(file: Readonly<RunnerTask>): void {
   const titles = titlesOf(file);
   for (const [row, path, words] of TESTED_ELSEWHERE) {
-    if (file.name === `${path}.test.ts` && !titles.some((title) => title.includes(words)))
+    if (stemOf(file.name) === path && !titles.some((title) => title.includes(words)))
       throw new Error(`the limit "${row}" needs a test named "${words}"; restore it, or update tested-elsewhere.ts`);
   }
 }

@@ -5,8 +5,6 @@ import { WitnessFile } from '../../../apps/server/src/node/witness-file.js';
 import { ROOT } from '../../repo/rules/source-files.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { narrowInGate } from '../../support/gate.js';
-import { isLastOfItsFormats } from '../releases.js';
 import { withStores, type StoreKind, type StorePlace } from './build-stores.js';
 import type { StoredWitness } from './capture/damage-markers.js';
 import { DAMAGED_STORES } from './fixture.js';
@@ -16,7 +14,7 @@ async function expectLost(kind: StoreKind, place: StorePlace): Promise<void> {
 }
 
 // A build that overlooked one of these would let a node vote with a store that has lost entries.
-describe.each(narrowInGate(DAMAGED_STORES, isLastOfItsFormats))('the damage recorded in $name', (damage) => {
+describe.each(DAMAGED_STORES)('the damage recorded in $name', (damage) => {
   it.each(['embedded', 'key-value'] as const)('is still found in the %s store', (kind) => {
     const dataDir = scratchDirectory();
     damage.copyStore(`lost-${kind}`, dataDir);

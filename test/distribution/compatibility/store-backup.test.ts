@@ -6,8 +6,6 @@ import { describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { awkwardDirectory } from '../../support/scratch.js';
-import { narrowInGate } from '../../support/gate.js';
-import { isLastOfItsFormats } from '../releases.js';
 import { EMBEDDED_CLUSTERS, RELEASES, type Fixtures } from './fixture.js';
 
 async function expectWholeBackup({ expected }: Fixtures, store: string) {
@@ -26,14 +24,14 @@ async function expectWholeBackup({ expected }: Fixtures, store: string) {
 }
 
 describe('backup --from-store', () => {
-  it.each(narrowInGate(EMBEDDED_CLUSTERS, isLastOfItsFormats))('reads the files of $name', (fixtures) => {
+  it.each(EMBEDDED_CLUSTERS)('reads the files of $name', (fixtures) => {
     const directory = awkwardDirectory();
     fixtures.copyStore('n1', directory);
     return expectWholeBackup(fixtures, `--data-dir=${directory}`);
   });
 
   describe('on Postgres', { tags: ['postgres'] }, () => {
-    it.each(narrowInGate(RELEASES, isLastOfItsFormats))('reads the database of $name', async (fixtures) => {
+    it.each(RELEASES)('reads the database of $name', async (fixtures) => {
       const url = await createDatabase();
       await queryOnce(url, fixtures.text('n1.sql'));
       await expectWholeBackup(fixtures, `--database-url=${url}`);

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { outsideGate } from '../../support/gate.js';
 import { checkoutVersions, ROOT, sharedInstall } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 
@@ -120,12 +119,10 @@ describe('the installed @latchkey/sdk/nest with Test.createTestingModule', { tim
     );
   });
 
-  it.each(
-    outsideGate([
-      { nest: '10.4.22', terminus: '10.3.0', config: '3.3.0' },
-      { nest: '11.2.14', terminus: '11.0.0', config: '4.0.2' },
-    ]),
-  )('works with Nest $nest as CommonJS, under Jest', async ({ nest, terminus, config }) => {
+  it.each([
+    { nest: '10.4.22', terminus: '10.3.0', config: '3.3.0' },
+    { nest: '11.2.14', terminus: '11.0.0', config: '4.0.2' },
+  ])('works with Nest $nest as CommonJS, under Jest', async ({ nest, terminus, config }) => {
     const dependencies = {
       ...checkoutVersions('@types/node', 'reflect-metadata', 'rxjs'),
       '@nestjs/common': nest,

@@ -16,7 +16,3 @@ export async function buildOf(release: Release): Promise<Build> {
   const { version, cli, server } = release;
   return { version, sdk: await importReleasedSdk(release), cli, node: { entry: server } };
 }
-
-export async function withCurrentBuild(releases: readonly Release[]): Promise<Build[]> {
-  return [...(await Promise.all(releases.map(buildOf))), CURRENT_BUILD];
-}

@@ -51,6 +51,8 @@ function named(version: string | undefined): Release {
 /** Entry points of the released builds. They exist before any test in this folder starts. */
 export const RELEASES: readonly Release[] = Object.entries(COMMITS).map(releaseOf);
 export const PREVIOUS_RELEASE = named(VERSIONS.at(-1));
+/** Only release tests may run these. */
+export const OLDER_RELEASES: readonly Release[] = RELEASES.slice(0, -1);
 export const RELEASE_0_1 = named('0.1.0');
 export const RELEASE_0_2 = named('0.2.0');
 export const RELEASE_0_3 = named('0.3.0');

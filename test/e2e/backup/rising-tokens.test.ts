@@ -2,10 +2,9 @@ import { encodeCommandBatch, RESTORE_REVISION_STEP } from '@latchkey/state-machi
 import { describe, expect, it } from 'vitest';
 import { put } from '../../../libs/state-machine/src/test-support/commands.js';
 import { chances } from '../../support/chances.js';
-import { outsideGate } from '../../support/gate.js';
 import { ClusterLine } from './cluster-line.js';
 
-const SEEDS = [1, 2, 3, 4, 5, 6, ...outsideGate(Array.from({ length: 54 }, (_, at) => at + 7))];
+const SEEDS = Array.from({ length: 60 }, (_, at) => at + 1);
 const STEPS = 10;
 const DAY_MS = 86_400_000;
 const PUT = encodeCommandBatch({ origin: { type: 'none' }, commands: [put('key', 'value')] });

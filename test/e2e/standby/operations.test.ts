@@ -6,7 +6,6 @@ import { expect, it } from 'vitest';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { run, runCli } from '../../support/cli.js';
-import { outsideGate } from '../../support/gate.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { queryOnce } from '../../support/postgres.js';
@@ -103,7 +102,7 @@ it('counts no standby once the store is corrupt, and still exports the data', as
   await expect.poll(() => textOf(next, '/readyz')).toContain('restore a backup');
 });
 
-it.each(outsideGate(['the database']))('says that no process serves without %s', async () => {
+it('says that no process serves without the database', async () => {
   const url = new URL((await createManagedDatabase()).url);
   await using proxy = await TcpProxy.into(url);
   const pair = [await PairProcess.start(url.href), await PairProcess.start(url.href)];
@@ -120,7 +119,7 @@ it.each(outsideGate(['the database']))('says that no process serves without %s',
   }
 });
 
-it.each(outsideGate(['a link']))('names the processes that lose %s', async () => {
+it('names the processes that lose a link', async () => {
   const { url } = await createManagedDatabase();
   const [port] = await freePorts(1);
   await using proxy = await TcpProxy.to(port);
@@ -137,7 +136,7 @@ it.each(outsideGate(['a link']))('names the processes that lose %s', async () =>
   );
 });
 
-it.each(outsideGate(['keys, tokens and versions']))('follows the %s of a standby', async () => {
+it('follows the keys, tokens and versions of a standby', async () => {
   const { url } = await createManagedDatabase();
   const [old, next] = [newEncryptionKey('old'), newEncryptionKey('next')];
   const behind = { LATCHKEY_ENCRYPTION_KEYS: old, LATCHKEY_MAX_CLUSTER_VERSION: String(CURRENT_BEHAVIOUR - 1) };
@@ -171,24 +170,20 @@ it.each(outsideGate(['keys, tokens and versions']))('follows the %s of a standby
   expect(stdout).toContain(`encrypts on ${nameOf(active)},${nameOf(standby)}`);
 });
 
-it.each(
-  outsideGate([
-    ['/metrics', '\nlatchkey_standby_tolerated_failures '],
-    ['/v1/status', '"toleratedProcessFailures":'],
-  ]),
-)('has a standby test its login for a caller of %s', async (path, field) => {
+it.each([
+  ['/metrics', '\nlatchkey_standby_tolerated_failures '],
+  ['/v1/status', '"toleratedProcessFailures":'],
+])('has a standby test its login for a caller of %s', async (path, field) => {
   const { database, active } = await startPair();
   await expect.poll(() => textOf(active, path)).toContain(`${field}1`);
   await queryOnce(database.adminUrl, `ALTER ROLE ${new URL(database.url).username} NOLOGIN`);
   await expect.poll(() => textOf(active, path)).toContain(`${field}0`);
 });
 
-it.each(
-  outsideGate([
-    [`PASSWORD 'changed'`, 'the database refuses the role or password'],
-    ['CONNECTION LIMIT 1', 'the database has too many connections'],
-  ]),
-)('does not count on a standby that could not connect after %s', async (change, cause) => {
+it.each([
+  [`PASSWORD 'changed'`, 'the database refuses the role or password'],
+  ['CONNECTION LIMIT 1', 'the database has too many connections'],
+])('does not count on a standby that could not connect after %s', async (change, cause) => {
   const { database, active, standby } = await startPair();
   const { username, password } = new URL(database.url);
   await queryOnce(database.adminUrl, `ALTER ROLE ${username} ${change}`);

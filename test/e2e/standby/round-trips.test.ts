@@ -4,7 +4,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { connect } from '@latchkey/sdk';
 import { expect, it } from 'vitest';
-import { outsideGate } from '../../support/gate.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { Pooler } from '../../support/poolers.js';
 import { queryOnce } from '../../support/postgres.js';
@@ -24,10 +23,8 @@ const isProbe = (request: string): boolean => request.includes('{} {} {}');
 
 it.for([
   { route: 'directly', hasLease: true },
-  ...outsideGate([
-    { route: 'directly', hasLease: false },
-    { route: 'through a pooler', hasLease: true },
-  ]),
+  { route: 'directly', hasLease: false },
+  { route: 'through a pooler', hasLease: true },
 ])(
   'reaches its database twice for a lock pair, and at most 30 times in a row for a takeover: %o',
   async ({ route, hasLease }) => {

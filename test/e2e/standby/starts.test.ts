@@ -1,6 +1,5 @@
 // @module-tag posix
 import { describe, expect, it } from 'vitest';
-import { outsideGate } from '../../support/gate.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { queryOnce } from '../../support/postgres.js';
@@ -40,7 +39,7 @@ describe('the start of processes with LATCHKEY_STANDBY', { tags: ['postgres'] },
     expect(program.stderr).toContain('password authentication failed');
   });
 
-  it.each(outsideGate(['start-first']))('finishes a %s deploy between processes that have no link', async () => {
+  it('finishes a start-first deploy between processes that have no link', async () => {
     const { url } = await createManagedDatabase();
     await using wall = await TcpProxy.to((await freePorts(1))[0]);
     wall.close();
@@ -62,31 +61,28 @@ describe('the start of processes with LATCHKEY_STANDBY', { tags: ['postgres'] },
     held.assertHeld();
   });
 
-  it.each(outsideGate(['without the setting']))(
-    'replaces an earlier process %s, and yields to a later one',
-    async () => {
-      const { url } = await createManagedDatabase();
-      const earlier = await PairProcess.start(url, WITHOUT_STANDBYS);
-      expect(await queryOnce(url, `SELECT WHERE to_regclass('latchkey.process') IS NULL`)).toHaveLength(1);
-      const standby = await PairProcess.launch(url);
-      const client = await clientOf(earlier, standby);
-      const held = await client.lock('job').acquire();
-      expect((await earlier.program.ended).code).toBe(DATABASE_EXIT_CODE);
-      await standby.active();
+  it('replaces an earlier process without the setting, and yields to a later one', async () => {
+    const { url } = await createManagedDatabase();
+    const earlier = await PairProcess.start(url, WITHOUT_STANDBYS);
+    expect(await queryOnce(url, `SELECT WHERE to_regclass('latchkey.process') IS NULL`)).toHaveLength(1);
+    const standby = await PairProcess.launch(url);
+    const client = await clientOf(earlier, standby);
+    const held = await client.lock('job').acquire();
+    expect((await earlier.program.ended).code).toBe(DATABASE_EXIT_CODE);
+    await standby.active();
 
-      const later = await PairProcess.start(url, { ...WITHOUT_STANDBYS, LATCHKEY_CLIENT_PORT: String(earlier.port) });
-      await standby.program.printed(/takes no clients/);
-      expect(await standby.statusOf('/readyz')).toBe(503);
-      await client.kv.put('key', 'value');
-      held.assertHeld();
-      await client.close();
-      expect(await later.program.stop()).toBe(0);
-      await standby.active();
-      expect((await (await clientOf(standby)).kv.get('key'))?.text()).toBe('value');
-    },
-  );
+    const later = await PairProcess.start(url, { ...WITHOUT_STANDBYS, LATCHKEY_CLIENT_PORT: String(earlier.port) });
+    await standby.program.printed(/takes no clients/);
+    expect(await standby.statusOf('/readyz')).toBe(503);
+    await client.kv.put('key', 'value');
+    held.assertHeld();
+    await client.close();
+    expect(await later.program.stop()).toBe(0);
+    await standby.active();
+    expect((await (await clientOf(standby)).kv.get('key'))?.text()).toBe('value');
+  });
 
-  it.each(outsideGate([3]))('refuses the store of one of %i members, and leaves that member running', async (size) => {
+  it.each([3])('refuses the store of one of %i members, and leaves that member running', async (size) => {
     await using cluster = await ServerCluster.start({ size, storage: 'postgres' });
     const url = cluster.databaseUrl('n1');
     const readStore = () => queryOnce(url, 'SELECT owner, cluster_id FROM latchkey.store');

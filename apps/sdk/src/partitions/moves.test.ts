@@ -2,7 +2,6 @@ import type { MemberRecord } from '@latchkey/contracts';
 import { readGroup } from '@latchkey/job-status';
 import type { TestCluster } from '@latchkey/testing';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { outsideGate } from '../../../../test/support/gate.js';
 import { CORES } from '../client-internals.js';
 import type { Latchkey, MoveOptions, PartitionHandler, PartitionOptions } from '../index.js';
 import { rangeReaderOf } from '../jobs/sdk-control-store.js';
@@ -284,7 +283,8 @@ describe('a failing partition', () => {
     });
   });
 
-  it.each([300, ...outsideGate([10_000])])('is one of %i that all find the healthy member', async (count) => {
+  it('is one of 300 that all find the healthy member', async () => {
+    const count = 300;
     await join({ count }, fails);
     const healthy = await join({ count, settleMs: 30_000 });
     await cluster.advanceTime(5_000);

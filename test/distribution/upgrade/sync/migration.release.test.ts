@@ -5,15 +5,11 @@ import { NAMESPACES, recordOf, type Folder } from '../../../e2e/sync-laws/compan
 import { edited, filesOf } from '../../../e2e/sync-laws/folder.js';
 import { stepsOf } from '../../../e2e/sync-laws/steps.js';
 import { environmentNumber } from '../../../support/environment-number.js';
-import { narrowInGate } from '../../../support/gate.js';
 import type { ServerCluster } from '../../../support/server-cluster.js';
 import { clientOf, Pipeline, prepareNode, runAs, viewOf } from './pipeline.js';
 
 const FIRST_SEED = environmentNumber('SYNC_FIRST_SEED', 1);
-const SEEDS = narrowInGate(
-  Array.from({ length: environmentNumber('SYNC_SEEDS', 12) }, (_, index) => FIRST_SEED + index),
-  (seed) => seed < FIRST_SEED + 3,
-);
+const SEEDS = Array.from({ length: environmentNumber('SYNC_SEEDS', 12) }, (_, index) => FIRST_SEED + index);
 /** Each namespace gets the same edits, and its name says what happens between the upgrade and its first sync. */
 const EDITED = ['nothing', 'purge', 'retention', 'imitation', 'old-cli'];
 const TEXT = 'checkout: true\nmax: 100\nbanner: hi\nplain: 1\nobsolete: 1';

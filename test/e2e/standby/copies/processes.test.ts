@@ -2,7 +2,6 @@ import type { AddressInfo } from 'node:net';
 import type { Latchkey } from '@latchkey/sdk';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../support/eventually.js';
-import { outsideGate } from '../../../support/gate.js';
 import { createManagedDatabase } from '../../../support/managed-postgres.js';
 import { queryOnce } from '../../../support/postgres.js';
 import { PostgresServer } from '../../../support/replicated-postgres.js';
@@ -10,10 +9,7 @@ import { loopbackServer, TcpProxy } from '../../../support/tcp-proxy.js';
 import { clientOf, PairProcess, startPair } from '../pair.js';
 import { dump, emptyTables, restore, sibling } from './dumps.js';
 
-const RESTORES = [
-  ['--clean'],
-  ...outsideGate([['--data-only'], ['--clean', '--single-transaction'], ['--clean', '--jobs=2']]),
-];
+const RESTORES = [['--clean'], ['--data-only'], ['--clean', '--single-transaction'], ['--clean', '--jobs=2']];
 
 /** Holds a lock and a watch while `replace` brings back a database whose limit is 1. */
 async function expectNewHistoryAfter(client: Latchkey, replace: () => Promise<void>): Promise<void> {
@@ -76,33 +72,30 @@ describe('running processes and their clients', { tags: ['postgres'] }, () => {
     await client.close();
   });
 
-  it.each(outsideGate(['a single process']))(
-    'keep locks, waiters and watches through a synchronous failover under %s',
-    async () => {
-      await using primary = await PostgresServer.start();
-      await using replica = await primary.replica();
-      const { url, failOver } = await replicatedDatabase(primary, replica);
-      await primary.commitSynchronously();
-      const only = await PairProcess.start(url);
-      const [client, other] = [await clientOf(only), await clientOf(only)];
-      const held = await client.lock('job').acquire();
-      const waiting = other.lock('job').acquire();
-      const live = await other.config('app').live('');
-      const watch = client.kv.watch('config/app/limit');
-      await watch.opened;
-      await failOver();
-      await client.config('app').set('limit', 1);
-      expect((await watch.next()).done).toBe(false);
-      await expect.poll(() => live.value).toEqual({ limit: 1 });
-      expect(only.program.output).toContain('raised the revision and kept the leases');
-      expect(held.signal.aborted).toBe(false);
-      await held.release();
-      expect((await waiting).fencingToken).toBeGreaterThan(held.fencingToken);
-      await Promise.all([client.close(), other.close()]);
-    },
-  );
+  it('keep locks, waiters and watches through a synchronous failover under a single process', async () => {
+    await using primary = await PostgresServer.start();
+    await using replica = await primary.replica();
+    const { url, failOver } = await replicatedDatabase(primary, replica);
+    await primary.commitSynchronously();
+    const only = await PairProcess.start(url);
+    const [client, other] = [await clientOf(only), await clientOf(only)];
+    const held = await client.lock('job').acquire();
+    const waiting = other.lock('job').acquire();
+    const live = await other.config('app').live('');
+    const watch = client.kv.watch('config/app/limit');
+    await watch.opened;
+    await failOver();
+    await client.config('app').set('limit', 1);
+    expect((await watch.next()).done).toBe(false);
+    await expect.poll(() => live.value).toEqual({ limit: 1 });
+    expect(only.program.output).toContain('raised the revision and kept the leases');
+    expect(held.signal.aborted).toBe(false);
+    await held.release();
+    expect((await waiting).fencingToken).toBeGreaterThan(held.fencingToken);
+    await Promise.all([client.close(), other.close()]);
+  });
 
-  it.each(outsideGate(['a pair']))('keep locks and watches through a synchronous failover under %s', async () => {
+  it('keep locks and watches through a synchronous failover under a pair', async () => {
     await using primary = await PostgresServer.start();
     await using replica = await primary.replica();
     const { url, failOver } = await replicatedDatabase(primary, replica);

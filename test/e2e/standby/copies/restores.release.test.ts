@@ -1,7 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { codeBlocks } from '../../../repo/docs/documents.js';
 import { readSource } from '../../../repo/rules/source-files.js';
-import { IS_GATE, outsideGate } from '../../../support/gate.js';
 import type { Variables } from '../../../support/launcher/program.js';
 import { createManagedDatabase } from '../../../support/managed-postgres.js';
 import { queryOnce } from '../../../support/postgres.js';
@@ -11,7 +10,6 @@ import { PairProcess } from '../pair.js';
 import { expectNewHistory, expectSameHistory, ManualProcess, serve } from './manual-process.js';
 
 const PLAIN = { LATCHKEY_STANDBY: 'false' };
-const CRASH_STRIDE = IS_GATE ? 4 : 1;
 
 /** Lets a number of writes reach the database, and nothing after the last, not even its response. */
 class DyingWire extends TcpProxy {
@@ -62,13 +60,10 @@ describe('a restored dump', { tags: ['postgres'] }, () => {
     await expectNewHistory(await serve(database.url), kept, next);
   });
 
-  it.each(['--single-transaction', ...outsideGate(['--jobs=2'])])(
-    'is noticed if it predates the setting: %s',
-    async (flag) => {
-      const { database, kept, last } = await restoredEarly(PLAIN, flag);
-      await expectNewHistory(await serve(database.url), kept, last);
-    },
-  );
+  it.each(['--single-transaction', '--jobs=2'])('is noticed if it predates the setting: %s', async (flag) => {
+    const { database, kept, last } = await restoredEarly(PLAIN, flag);
+    await expectNewHistory(await serve(database.url), kept, last);
+  });
 
   it('is not suspected when the setting is turned on for the original', async () => {
     const { database, last } = await dumpedEarly(PLAIN);
@@ -130,7 +125,7 @@ describe('a restored dump', { tags: ['postgres'] }, () => {
       wire.writesLeft = Infinity;
       const dying = new ManualProcess(url.href);
       await dying.claim();
-      wire.writesLeft = writes += CRASH_STRIDE;
+      wire.writesLeft = writes += 1;
       isCut = await dying.guard.prepare(dying.id).then(
         () => false,
         () => true,
@@ -142,7 +137,7 @@ describe('a restored dump', { tags: ['postgres'] }, () => {
       await successor.stop();
       await restore(database, path, '--clean', '--single-transaction');
     }
-    expect(writes).toBeGreaterThan(CRASH_STRIDE);
+    expect(writes).toBeGreaterThan(1);
   });
 });
 

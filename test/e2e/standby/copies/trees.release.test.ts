@@ -4,14 +4,13 @@ import { describe, expect, it } from 'vitest';
 import { restoreNode } from '../../../../apps/server/src/backup/restore-node.js';
 import { createStores } from '../../../../apps/server/src/node/adapters.js';
 import { chances } from '../../../support/chances.js';
-import { outsideGate } from '../../../support/gate.js';
 import { createManagedDatabase, type ManagedDatabase } from '../../../support/managed-postgres.js';
 import { queryOnce } from '../../../support/postgres.js';
 import { scratchDirectory } from '../../../support/scratch.js';
 import { dump, emptyTables, restore, sibling } from './dumps.js';
 import { expectNewHistory, expectSameHistory, ManualProcess, serve, type Hold } from './manual-process.js';
 
-const SEEDS = [1, ...outsideGate([2, 3, 4, 5, 6])];
+const SEEDS = [1, 2, 3, 4, 5, 6];
 
 /** What a database held when its dump and its backup were taken. */
 type Moment = {
@@ -64,7 +63,7 @@ describe('a tree of copies, each opened by a process that has seen no other', { 
     'issues only larger tokens, keeps its data, and ends leases just on a copy (seed %i)',
     async (seed) => {
       const below = chances(seed);
-      const moves = [...Object.values(MOVES), ...outsideGate(Object.values(MOVES))];
+      const moves = [...Object.values(MOVES), ...Object.values(MOVES)];
       const variables = {
         LATCHKEY_SNAPSHOT_ENTRIES: '10',
         ...(seed % 2 === 0 && { LATCHKEY_MAX_CLUSTER_VERSION: '7' }),

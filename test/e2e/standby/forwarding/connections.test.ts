@@ -3,7 +3,6 @@ import { Agent, createServer, get, type IncomingMessage, type RequestListener } 
 import { connect } from 'node:net';
 import { describe, it, type TestContext } from 'vitest';
 import { MAX_PIPELINED_REQUESTS } from '../../../../apps/server/src/standby/front/limits.js';
-import { IS_GATE } from '../../../support/gate.js';
 import { Fronts, type TestFront } from './fronts.js';
 import { exchange } from './raw-http.js';
 
@@ -67,14 +66,13 @@ describe.concurrent('a connection to a standby', () => {
     await test.expect.poll(() => socket.closed).toBe(true);
   });
 
-  if (!IS_GATE)
-    it('is closed when it reads nothing', async (test) => {
-      let closed: Promise<unknown> | undefined;
-      const { url } = await standbyOf(test, (_request, response) => {
-        closed = once(response.end(Buffer.alloc(LARGE_BYTES)), 'close');
-      });
-      const response = await new Promise<IncomingMessage>((resolve) => get(url, { agent: false }, resolve));
-      await closed;
-      await test.expect(once(response.resume(), 'end')).rejects.toThrow('aborted');
+  it('is closed when it reads nothing', async (test) => {
+    let closed: Promise<unknown> | undefined;
+    const { url } = await standbyOf(test, (_request, response) => {
+      closed = once(response.end(Buffer.alloc(LARGE_BYTES)), 'close');
     });
+    const response = await new Promise<IncomingMessage>((resolve) => get(url, { agent: false }, resolve));
+    await closed;
+    await test.expect(once(response.resume(), 'end')).rejects.toThrow('aborted');
+  });
 });

@@ -1,12 +1,11 @@
 // @module-tag posix
 import { Agent } from 'node:http';
 import { expect, it } from 'vitest';
-import { narrowInGate } from '../../../support/gate.js';
 import { startPair } from '../pair.js';
 import { exchange } from './raw-http.js';
 
 const WRITERS = 4;
-const SIGNALS = narrowInGate(['SIGTERM', 'SIGKILL', 'SIGSTOP'] as const, (signal) => signal === 'SIGTERM');
+const SIGNALS = ['SIGTERM', 'SIGKILL', 'SIGSTOP'] as const;
 
 it.for(SIGNALS)(
   'HTTP clients of a standby lose at most the request under way at %s',

@@ -1,0 +1,4 @@
+import { OLDER_RELEASES } from './released-build.js';
+import { testJobs } from './jobs-cases.js';
+
+await testJobs(OLDER_RELEASES);
