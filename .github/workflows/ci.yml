@@ -33,13 +33,10 @@ jobs:
           - { script: test, node: 20 }
           - { script: test, node: 22 }
           - { script: test, node: 24 }
-          - { script: verify, node: 20 }
-          # The slow suites.
-          - { script: 'test:system', node: 20 }
-          - { script: 'test:upgrade', node: 20 }
-          - { script: 'test:deep', node: 20, shard: 1/3 }
-          - { script: 'test:deep', node: 20, shard: 2/3 }
-          - { script: 'test:deep', node: 20, shard: 3/3 }
+          - { script: verify, node: 24 }
+          - { script: 'test:system', node: 24, shard: 1/3 }
+          - { script: 'test:system', node: 24, shard: 2/3 }
+          - { script: 'test:system', node: 24, shard: 3/3 }
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # .ci/run and some tests need root, and Ubuntu's chromium is a snap.
@@ -65,6 +62,7 @@ jobs:
       - run: .ci/run npm run "$SCRIPT" -- ${SHARD:+"--shard=$SHARD"}
         env:
           SCRIPT: ${{ matrix.script }}
+          TEST_NODE: ${{ matrix.node }}
           SHARD: ${{ matrix.shard }}
 
   before-release:
@@ -75,10 +73,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { script: 'test:release', node: 20, shard: 1/4 }
-          - { script: 'test:release', node: 20, shard: 2/4 }
-          - { script: 'test:release', node: 20, shard: 3/4 }
-          - { script: 'test:release', node: 20, shard: 4/4 }
+          - { script: 'test:release', node: 24, shard: 1/4 }
+          - { script: 'test:release', node: 24, shard: 2/4 }
+          - { script: 'test:release', node: 24, shard: 3/4 }
+          - { script: 'test:release', node: 24, shard: 4/4 }
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container: *container

@@ -19,6 +19,7 @@ const PROGRAMS = [
   'gunicorn',
   'haproxy',
   'helm',
+  'node20',
   'node24',
   'pgrep',
   'pgbouncer',

@@ -1,6 +1,6 @@
 const RUNS = ['apps/sdk/src/cron/cron-run.test.ts'];
 const CONTROLS = ['apps/sdk/src/cron/job-handle.test.ts'];
-const RELEASED = ['apps/sdk/src/cron/released-programs.isolated.test.ts'];
+const RELEASED = ['apps/sdk/src/cron/released-programs.isolated.system.test.ts'];
 const FOUND = ['apps/sdk/src/cron/record-changes.test.ts'];
 
 /** Mistakes against the laws of cron jobs and `runOnce`. */

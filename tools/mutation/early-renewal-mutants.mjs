@@ -3,7 +3,7 @@ const RENEWALS = { file: 'libs/node-service/src/early-renewals/early-renewals.ts
 const EFFECTS = { file: 'libs/state-machine/src/preview/command-effects.ts', tests };
 const PREVIEW = {
   file: 'libs/state-machine/src/preview/lease-preview.ts',
-  tests: ['libs/state-machine/src/preview/lease-preview.test.ts'],
+  tests: ['libs/state-machine/src/preview/lease-preview.system.test.ts'],
 };
 
 /** Renewals during the load of a takeover. */

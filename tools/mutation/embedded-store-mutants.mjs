@@ -1,7 +1,7 @@
 const SYNC_REQUESTS = ['libs/storage-lmdb/src/sync-requests.isolated.test.ts'];
 const POWER_LOSS = ['libs/storage-lmdb/src/segments/power-loss.system.test.ts'];
-const SEGMENTS = ['libs/storage-lmdb/src/segments/segments.test.ts'];
-const REPLACED_FILES = ['libs/storage-lmdb/src/replaced-files.test.ts'];
+const SEGMENTS = ['libs/storage-lmdb/src/segments/segments.system.test.ts'];
+const REPLACED_FILES = ['libs/storage-lmdb/src/replaced-files.system.test.ts'];
 
 /** Mistakes that lose an acknowledged write or vote, or let two processes share a store. */
 export const EMBEDDED_STORE_MUTANTS = [

@@ -1,7 +1,10 @@
-const PARTITIONS = ['apps/sdk/src/partitions/partitions.test.ts'];
-const FAULTS = ['apps/sdk/src/partitions/faults.test.ts'];
-const MOVES = ['apps/sdk/src/partitions/moves.test.ts'];
-const simulated = (incident) => ['test/simulator/partitions/availability.test.ts', `--testNamePattern=${incident}`];
+const PARTITIONS = ['apps/sdk/src/partitions/partitions.system.test.ts'];
+const FAULTS = ['apps/sdk/src/partitions/faults.system.test.ts'];
+const MOVES = ['apps/sdk/src/partitions/moves.system.test.ts'];
+const simulated = (incident) => [
+  'test/simulator/partitions/availability.system.test.ts',
+  `--testNamePattern=${incident}`,
+];
 const ASSIGNMENT = ['apps/sdk/src/partitions/assignment.test.ts'];
 const ONCE = ['apps/sdk/src/once/run-once.isolated.test.ts'];
 const CRON = ['apps/sdk/src/cron/cron-job.test.ts'];

@@ -1,5 +1,5 @@
 /** @param {string} kind of work, in the simulation of orderly stops */
-const simulated = (kind) => ['test/simulator/shutdown/orderly-stop.test.ts', `--testNamePattern=: ${kind} seed`];
+const simulated = (kind) => ['test/simulator/shutdown/orderly-stop.system.test.ts', `--testNamePattern=: ${kind} seed`];
 
 export const SHUTDOWN_MUTANTS = [
   {

@@ -28,7 +28,7 @@ const QUIET_UTILIZATION = 0.1;
 const QUIET_INTERVAL_MS = 5_000;
 
 const NODE_VERSION: number = Number.parseInt(process.versions.node, 10);
-/** Raise it once heap-growth.isolated.test.ts passes on a newer one. */
+/** Raise it once heap-growth.isolated.release.test.ts passes on a newer one. */
 const NEWEST_TESTED_NODE_VERSION = 26;
 
 /** V8 prints an error for a flag that it lacks. Listing its flags slows the start, so only an untested version is asked. */

@@ -1,4 +1,5 @@
 // @module-tag postgres
+// @module-tag node20
 // @module-tag node24
 // Applies each schema of the guide with the library's own tool.
 import { describe, expect, it } from 'vitest';

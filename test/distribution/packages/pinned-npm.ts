@@ -10,7 +10,7 @@ type RunNpm = (project: PackageProject, args: readonly string[]) => ReturnType<P
 
 /** Node 20 and 22 ship npm 10, and Node 24 ships npm 11. npm 12 does not run on Node 20. */
 export const NPMS: readonly PinnedNpm[] = [
-  { version: '10.9.11', node: 'node' },
+  { version: '10.9.11', node: 'node20' },
   { version: '11.19.1', node: 'node24' },
   { version: '12.2.3', node: 'node24' },
 ];

@@ -1,4 +1,5 @@
 // @module-tag postgres
+// @module-tag node20
 // @module-tag node24
 // Runs the examples of the guide with the real libraries, and the packed SDK.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

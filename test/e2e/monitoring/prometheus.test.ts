@@ -82,7 +82,7 @@ describe('a secured cluster, with a token that grants nothing', () => {
     const exposed = new Set(['up', ...((await (await get('/metrics', { token })).text()).match(/^\w+/gm) ?? [])]);
     expect(metricsOf('max by (job) (rate(typo{a="b"}[5m] offset 2m)) or other')).toEqual(['typo', 'other']);
     const named = [...rules.map(({ expr }) => expr), ...queries].flatMap(metricsOf);
-    // Only a node with standbys has these; test/e2e/standby/operations.test.ts looks for them there.
+    // Only a node with standbys has these; test/e2e/standby/operations.release.test.ts looks for them there.
     const ofStandbys = named.filter((name) => name.startsWith('latchkey_standby_'));
     expect(named.filter((name) => !exposed.has(name))).toEqual(ofStandbys);
   });

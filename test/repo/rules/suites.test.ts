@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { relative, sep } from 'node:path';
 import { expect, it } from 'vitest';
+import { kindOf, stemOf } from '../../support/suites.js';
 import { readSource, ROOT, typescriptFiles } from './source-files.js';
 
 const { scripts } = JSON.parse(readSource('package.json')) as { scripts: Record<string, string> };
@@ -15,31 +16,32 @@ function filesOf(script: string): string[] {
   return listed.map(({ file }) => relative(ROOT, file).replaceAll(sep, '/'));
 }
 
-const isTest = (path: string): boolean => /\.test\.tsx?$/.test(path);
-const narrowed = typescriptFiles().filter((path) => /from '[./\w]*(support|\.)\/gate\.js'/.test(readSource(path)));
-const gate = (readSource('.ci/run').match(/(?<=^npm (run )?)test\S*$/gm) ?? []).flatMap(filesOf);
+const files = typescriptFiles().filter((path) => /\.test\.tsx?$/.test(path) && !path.startsWith('examples/'));
 
-it('runs every test file whole exactly once, in .ci/run or in test:release, except those that need Kubernetes', () => {
-  const files = typescriptFiles().filter(
-    (path) => isTest(path) && !/^(examples|test\/release\/kubernetes)\//.test(path),
+it.each([
+  ['test', 'quick'],
+  ['test:system', 'system'],
+  ['test:release', 'release'],
+])('runs in %s each %s test once, except those that need Kubernetes', (script, kind) => {
+  const expected = files.filter((path) => kindOf(path) === kind && !path.startsWith('test/distribution/kubernetes/'));
+  expect(filesOf(script).toSorted()).toEqual(expected.toSorted());
+});
+
+it('has no name whose suffixes are out of order, or name no kind', () => {
+  expect(files.filter((path) => /\.(isolated|system|release|deep)\b/.test(stemOf(path)))).toEqual([]);
+});
+
+it('keeps stored data, released surfaces, an upgrade, kills, copies and a sweep in the gate', () => {
+  expect(files.filter((path) => kindOf(path) !== 'release').map(stemOf)).toEqual(
+    expect.arrayContaining([
+      ...files.filter((path) => path.startsWith('test/distribution/compatibility/')).map(stemOf),
+      'test/distribution/upgrade/differential/differential',
+      'test/distribution/upgrade/rolling/since-0-4',
+      'test/e2e/cluster/failover',
+      'test/e2e/standby/copies/processes',
+      'test/e2e/standby/takeovers',
+      'test/e2e/storage/durability-rounds',
+      'test/raft/simulation/sweep',
+    ]),
   );
-  const whole = [...gate.filter((path) => !narrowed.includes(path)), ...filesOf('test:release')];
-  expect(whole.toSorted()).toEqual(files.toSorted());
-});
-
-it('lets no helper leave cases out of the gate, because test:release would not know which files to run', () => {
-  // That one only chooses what to build.
-  expect(narrowed.filter((path) => !isTest(path))).toEqual(['test/distribution/upgrade/released-build.ts']);
-});
-
-it('keeps stored data, released surfaces, an upgrade, kills, a sweep and some mutants in the gate', () => {
-  const kept = [
-    ...typescriptFiles().filter((path) => isTest(path) && path.startsWith('test/distribution/compatibility/')),
-    'test/distribution/upgrade/rolling/since-0-4.test.ts',
-    'test/e2e/cluster/failover.test.ts',
-    'test/e2e/storage/durability-rounds.test.ts',
-    'test/raft/simulation/sweep.system.test.ts',
-    'test/raft/mutation/sample.system.test.ts',
-  ];
-  expect(kept.filter((path) => !gate.includes(path))).toEqual([]);
 });

@@ -51,7 +51,7 @@ describe('the CI workflow', () => {
   it('leaves out no shard', () => {
     const all = Object.values(workflow('ci').jobs).flatMap((job) => job.strategy?.matrix.include ?? []);
     const sharded = new Set(all.filter(({ shard }) => shard !== undefined).map(({ script }) => script));
-    expect(sharded).toContain('test:deep');
+    expect(sharded).toContain('test:system');
     for (const name of sharded) {
       const shards = all.filter(({ script }) => script === name).map(({ shard }) => shard);
       expect(shards).toEqual(shards.map((_, index) => `${index + 1}/${shards.length}`));

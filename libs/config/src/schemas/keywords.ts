@@ -1,6 +1,6 @@
 /**
  * The only file that depends on how Ajv works inside: the order of its keywords, their definitions and the state of its code
- * generator. `compile-schema.test.ts` and `conformance.test.ts` fail if an upgrade changes these.
+ * generator. `compile-schema.system.test.ts` and `conformance.test.ts` fail if an upgrade changes these.
  */
 import {
   _,

@@ -8,7 +8,7 @@ import { NPMS, useNpm } from './pinned-npm.js';
 const FILES = ['package.json', 'package-lock.json', '.npmrc'];
 
 // Each npm resolves peers in its own way, and `npm ci` refuses a lock file that differs from its result.
-describe.each(NPMS)('npm $version', { tags: ['node24', 'posix'] }, (pinned) => {
+describe.each(NPMS)('npm $version', { tags: ['node20', 'node24', 'posix'] }, (pinned) => {
   const npm = useNpm(pinned);
 
   async function dryRun(read: (file: string) => string): Promise<string> {

@@ -41,7 +41,7 @@ function loaded(coverage: string) {
 }
 
 for (const [name, node, tags] of [
-  ['this Node', process.execPath, []],
+  ['Node 20', 'node20', ['node20']],
   ['Node 24', 'node24', ['node24']],
 ] as const) {
   it(`loads only what a start needs, on ${name}`, { tags: [...tags] }, async () => {

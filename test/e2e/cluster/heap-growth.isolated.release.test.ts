@@ -56,7 +56,7 @@ function optimizationsOf(node: string, calls: number): Promise<string> {
 }
 
 const NODES = [
-  { name: 'this Node', node: process.execPath, tags: [] },
+  { name: 'Node 20', node: 'node20', tags: ['node20'] },
   { name: 'Node 24', node: 'node24', tags: ['node24'] },
 ];
 

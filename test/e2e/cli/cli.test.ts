@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CLI_ENTRY, run, runProcess, start } from '../support/cli.js';
-import type { Ended } from '../support/launcher/program.js';
-import { scratchDirectory } from '../support/scratch.js';
-import { ServerCluster } from '../support/server-cluster.js';
+import { CLI_ENTRY, run, runProcess, start } from '../../support/cli.js';
+import type { Ended } from '../../support/launcher/program.js';
+import { scratchDirectory } from '../../support/scratch.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 
 const SHORT_TTL = '1s';
 

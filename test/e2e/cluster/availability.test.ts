@@ -1,7 +1,7 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ServerCluster } from '../support/server-cluster.js';
-import { waitFor } from '../support/wait-for.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+import { waitFor } from '../../support/wait-for.js';
 
 describe('three real nodes on Postgres', { tags: ['postgres'] }, () => checkCluster('postgres'));
 describe('three real nodes on the embedded store', () => checkCluster('embedded'));
