@@ -305,10 +305,10 @@ export default {
     {
       name: 'clients-never-import-server',
       comment:
-        'cli, bench and demo reach a node by its wire or as a process. The file of a backup is a wire, too; what they have recorded they may have checked.',
+        'cli, bench, demo and the fault tests reach a node by its wire or as a process. The file of a backup is a wire, too; what they have recorded they may have checked.',
       severity: 'error',
       // Instructions are counted in one process.
-      from: { path: '^(apps/cli|tools/(bench|demo))/', pathNot: '^tools/bench/src/instructions/counted/' },
+      from: { path: '^(apps/cli|test/faults|tools/(bench|demo))/', pathNot: '^tools/bench/src/instructions/counted/' },
       to: {
         path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|compile-cache|tls|network|job-status)/))',
       },

@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const INPUT_FILES = ['package.json', 'package-lock.json', 'tsconfig.json'];
-// The benchmark and the demo use the tests' launcher and checker. An image is built without the tests.
-const INPUT_FOLDERS = ['apps', 'libs', 'tools', 'test/support', 'test/simulator/linearizability'].filter((folder) =>
-  existsSync(join(ROOT, folder)),
+// The benchmark, the demo and the fault tests use the tests' launcher and checker. An image is built without the tests.
+const INPUT_FOLDERS = ['apps', 'libs', 'tools', 'test/faults', 'test/support', 'test/simulator/linearizability'].filter(
+  (folder) => existsSync(join(ROOT, folder)),
 );
 const FINGERPRINT = fingerprint(INPUT_FOLDERS, INPUT_FILES);
 

@@ -4,6 +4,8 @@ import { isAbsolute, join } from 'node:path';
 import { build } from 'rolldown';
 
 const NOT_SHIPPED = /\.test\.ts$|\.d\.ts$|test-support/;
+/** The sources of the programs for contributors. */
+const PROGRAMS = { bench: 'tools/bench/src', demo: 'tools/demo/src', faults: 'test/faults' };
 
 /** @param {string} specifier */
 const isPackage = (specifier) =>
@@ -11,11 +13,11 @@ const isPackage = (specifier) =>
 
 /**
  * @param {string} root the checkout
- * @param {string} app a folder of apps/ or tools/
+ * @param {string} app a folder of apps/, or one of `PROGRAMS`
  * @returns {Promise<void>}
  */
 export async function compileApp(root, app) {
-  const sources = join(root, ['bench', 'demo'].includes(app) ? 'tools' : 'apps', app, 'src');
+  const sources = join(root, PROGRAMS[app] ?? `apps/${app}/src`);
   const dir = join(root, 'dist', app);
   rmSync(dir, { recursive: true, force: true });
   await build({

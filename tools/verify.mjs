@@ -14,7 +14,16 @@ const CHECKS = [
   [
     'imports',
     bin('depcruise'),
-    ['--config', '.dependency-cruiser.mjs', 'apps', 'libs', 'test/simulator', 'tools/bench', 'tools/demo'],
+    [
+      '--config',
+      '.dependency-cruiser.mjs',
+      'apps',
+      'libs',
+      'test/faults',
+      'test/simulator',
+      'tools/bench',
+      'tools/demo',
+    ],
   ],
   ['unused code', bin('knip'), ['--no-progress']],
   ['format', bin('prettier'), ['--check', '--log-level', 'warn', '.']],

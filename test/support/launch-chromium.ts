@@ -1,5 +1,5 @@
 import { chromium, type Browser } from 'playwright-core';
-import { findProgram, requireProgram } from '../../tools/bench/src/peers/installed-program.js';
+import { findProgram, requireProgram } from './installed-program.js';
 
 const LOOPBACK_ONLY = [
   '--disable-quic',

@@ -1,10 +1,10 @@
 import { NestFactory } from '@nestjs/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { LIMIT_CASES } from '../../../tools/bench/src/limits/cases/index.js';
+import { LIMIT_CASES } from '../../faults/limits/cases/index.js';
 import { startMemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { entryPointsOf } from '../permissions/matrix/entry-points.js';
 
-it('`bench limits` drives every route, event and operation', async () => {
+it('`npm run test:faults -- limits` drives every route, event and operation', async () => {
   const create = vi.spyOn(NestFactory, 'create');
   const node = await startMemoryNode();
   onTestFinished(() => node.stop());

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { StorageKind } from '../../../tools/bench/src/cluster/process-cluster.js';
-import { runRounds } from '../../../tools/bench/src/rounds/rounds.js';
+import type { StorageKind } from '../../faults/cluster/process-cluster.js';
+import { runRounds } from '../../faults/rounds/rounds.js';
 
 /** Low, so that kills interrupt checkpoints and compactions of the log too. */
 const SETTINGS = { LATCHKEY_SNAPSHOT_ENTRIES: '100' };
 
-/** `npm run bench -- rounds` does hundreds. */
+/** `npm run test:faults -- rounds` does hundreds. */
 async function expectNothingLost(storage: StorageKind, rounds: number) {
   const lines: string[] = [];
   const summary = await runRounds({ storage, rounds, seed: 20, settings: SETTINGS, log: (line) => lines.push(line) });

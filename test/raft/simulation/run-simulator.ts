@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { findProgram } from '../../../tools/bench/src/peers/installed-program.js';
+import { findProgram } from '../../support/installed-program.js';
 import { Program, type Ended } from '../../support/launcher/program.js';
 
 const SIMULATE = fileURLToPath(new URL('../../../tools/simulate.mjs', import.meta.url));

@@ -37,11 +37,12 @@ describe('workspace', () => {
     expect(projectsOf('library')).toEqual(folders('libs'));
   });
 
-  it('keeps the tests that span parts in eight folders, and those of test/e2e in a folder per feature', () => {
+  it('keeps the tests that span parts in nine folders, and those of test/e2e in a folder per feature', () => {
     expect(readdirSync(`${ROOT}/test`).toSorted()).toEqual([
       'contracts',
       'distribution',
       'e2e',
+      'faults',
       'raft',
       'repo',
       'simulator',
@@ -84,7 +85,8 @@ describe('workspace', () => {
 
   it('exports by name: no `export *`, no default export', () => {
     const offenders = typescriptFiles().filter(
-      (path) => /^(apps|libs|tools|test\/simulator)\//.test(path) && /^export (\*|default)/m.test(readSource(path)),
+      (path) =>
+        /^(apps|libs|tools|test\/(faults|simulator))\//.test(path) && /^export (\*|default)/m.test(readSource(path)),
     );
     expect(offenders).toEqual([]);
   });

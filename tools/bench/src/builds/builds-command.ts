@@ -1,26 +1,25 @@
 import { Command, Option } from 'commander';
-import { STORAGE_KINDS } from '../cluster/process-cluster.js';
-import { listOf, positiveInteger, positiveIntegers, positiveNumber } from '../option-parsers.js';
+import {
+  listOf,
+  positiveInteger,
+  positiveIntegers,
+  positiveNumber,
+} from '../../../../test/support/measuring/option-parsers.js';
 import { LOAD_NAMES, measureBuilds, type BuildsOptions } from './measure-builds.js';
 
 type ClusterOptions = { readonly store: string; readonly nodes: number; readonly secure?: boolean };
 
-/** A command with the options of `measureBuilds`. */
-export function turnsCommand(name: string, defaults: Pick<BuildsOptions, 'only' | 'inFlight'>): Command {
-  return new Command(name)
-    .option('--only <names>', LOAD_NAMES.join(', '), listOf(LOAD_NAMES), defaults.only)
-    .option('--in-flight <counts>', 'comma separated', positiveIntegers, defaults.inFlight)
+export function buildsCommand(): Command {
+  return new Command('builds')
+    .description('Runs the same load against several builds of Latchkey in turns, to tell whether a change pays.')
+    .argument('<folders...>', 'checkouts in which `npm run build` has run; the others are compared with the first')
+    .option('--only <names>', LOAD_NAMES.join(', '), listOf(LOAD_NAMES), ['put', 'get', 'lock', 'run'])
+    .option('--in-flight <counts>', 'comma separated', positiveIntegers, [1, 64, 512])
     .option('--fleet', 'a client of its own for each call in flight')
     .option('--warm-up-ms <count>', 'of each build before each load; default 10,000', positiveInteger)
     .option('--seconds <count>', 'of each turn', positiveNumber, 2)
-    .option('--rounds <count>', 'turns of each build', positiveInteger, 10);
-}
-
-export function buildsCommand(): Command {
-  return turnsCommand('builds', { only: ['put', 'get', 'lock', 'run'], inFlight: [1, 64, 512] })
-    .description('Runs the same load against several builds of Latchkey in turns, to tell whether a change pays.')
-    .argument('<folders...>', 'checkouts in which `npm run build` has run; the others are compared with the first')
-    .addOption(new Option('--store <kind>').choices(STORAGE_KINDS).default('postgres'))
+    .option('--rounds <count>', 'turns of each build', positiveInteger, 10)
+    .addOption(new Option('--store <kind>').choices(['postgres', 'embedded']).default('postgres'))
     .option('--nodes <count>', 'of each cluster', positiveInteger, 3)
     .addOption(new Option('--secure', 'also run each build with TLS and tokens').conflicts('fleet'))
     .action((folders: readonly string[], options: BuildsOptions & ClusterOptions) => {

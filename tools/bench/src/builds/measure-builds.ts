@@ -1,4 +1,4 @@
-import { summarize } from '../statistics.js';
+import { summarize } from '../../../../test/support/measuring/statistics.js';
 import {
   handoff,
   linearizableGet,
@@ -8,7 +8,7 @@ import {
   put,
   watchFanOut,
   type Throughput,
-} from '../workloads.js';
+} from '../../../../test/support/measuring/workloads.js';
 import { BuildUnderTest, type Build } from './build-under-test.js';
 
 const LOADS = { put, get: linearizableGet, lock: lockPair, run: lockedRun, handoff, watch: watchFanOut };

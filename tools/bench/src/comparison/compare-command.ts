@@ -1,12 +1,12 @@
 import { Command, Option } from 'commander';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listOf, positiveInteger, positiveNumber } from '../option-parsers.js';
+import { listOf, positiveInteger, positiveNumber } from '../../../../test/support/measuring/option-parsers.js';
 import { ALL_SYSTEMS } from '../peers/all-systems.js';
 import { SYSTEM_NAMES, type System, type SystemName } from '../peers/system.js';
 import { FULL_SETTINGS, QUICK_SETTINGS, type ComparisonSettings } from './comparison-settings.js';
 import { runDelayed } from './delayed-run.js';
-import { describeMachine, isMemoryFolder } from './machine.js';
+import { describeMachine, isMemoryFolder } from '../../../../test/support/measuring/machine.js';
 import { Reporter } from './report/reporter.js';
 import { runComparison } from './run-comparison.js';
 import { SystemProcess } from './system-process.js';

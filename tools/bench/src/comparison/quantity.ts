@@ -15,8 +15,6 @@ export const QUANTITIES = {
   peakRssMiB: { label: 'peak RSS, all processes added up', unit: 'MiB', digits: 0 },
   cpuPercent: { label: 'CPU of all servers, of one core', unit: '%', digits: 1 },
   lostSessions: { label: 'lost', unit: '', digits: 0 },
-  connectMs: { label: 'time to connect', unit: 'ms', digits: 0 },
-  clientMiB: { label: 'added memory', unit: 'MiB', digits: 1 },
 } as const satisfies Record<string, QuantityShape>;
 
 type QuantityShape = {

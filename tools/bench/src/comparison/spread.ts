@@ -1,4 +1,4 @@
-import { summarize } from '../statistics.js';
+import { summarize } from '../../../../test/support/measuring/statistics.js';
 
 /** What several runs say. */
 export type Spread = {

@@ -12,7 +12,6 @@ export const WORKLOAD_NAMES = {
   fleet: (operation: LoadOperation, clients: number) => `${operation}, ${clients} clients`,
   http: (operation: LoadOperation) => `HTTP ${operation}, 64 clients`,
   sessions: (count: number) => `${count.toLocaleString('en-US')} idle sessions`,
-  reader: 'read-only client',
   restart: (keys: number) => `restart with ${keys.toLocaleString('en-US')} keys`,
   idle: 'idle',
   memory: 'under load',
@@ -22,5 +21,5 @@ export const WORKLOAD_NAMES = {
 
 export const LOAD_OPERATIONS = ['put', 'get', 'lock and unlock'] as const;
 export type LoadOperation = (typeof LOAD_OPERATIONS)[number];
-export const ABILITY_OF = { put: 'put', get: 'kv', 'lock and unlock': 'lock' } as const;
+export const ABILITY_OF = { put: 'kv', get: 'kv', 'lock and unlock': 'lock' } as const;
 export type WatchConnections = 'own' | 'shared';

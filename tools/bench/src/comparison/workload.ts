@@ -9,7 +9,7 @@ export type Stage = (typeof STAGES)[number];
 
 export const LATCHKEY_SYSTEMS: readonly SystemName[] = ['latchkey', 'embedded', 'one-postgres'];
 /** The systems that sync a write before they acknowledge it, on a majority if they replicate. */
-export const DURABLE_SYSTEMS: readonly SystemName[] = [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd', 'zookeeper', 'bare'];
+export const DURABLE_SYSTEMS: readonly SystemName[] = [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd', 'zookeeper'];
 
 export type WorkloadContext = {
   readonly cluster: Cluster;

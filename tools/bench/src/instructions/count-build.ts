@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { requireProgram } from '../peers/installed-program.js';
+import { requireProgram } from '../../../../test/support/installed-program.js';
 import { readDump, readPerfMap } from './callgrind-dump.js';
 import type { Costs } from './costs.js';
 import type { WindowReport } from './counted/window.js';

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { positiveInteger } from '../option-parsers.js';
+import { positiveInteger } from '../../../../test/support/measuring/option-parsers.js';
 import { countBuild, type Count } from './count-build.js';
 import { describeCounts } from './count-report.js';
 

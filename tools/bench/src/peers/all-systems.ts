@@ -1,4 +1,3 @@
-import { bareSystem } from './bare/bare-system.js';
 import { etcdSystem } from './etcd-system.js';
 import { embeddedSystem, latchkeySystem } from './latchkey-system.js';
 import { leaseTableSystem } from './lease-table-system.js';
@@ -15,5 +14,4 @@ export const ALL_SYSTEMS: Readonly<Record<SystemName, System>> = {
   etcd: etcdSystem,
   zookeeper: zookeeperSystem,
   redlock: redlockSystem,
-  bare: bareSystem,
 };

@@ -4,7 +4,7 @@ import { waitFor } from '../../../../test/support/wait-for.js';
 import { EtcdClient } from './etcd-client.js';
 import { freePorts } from '../../../../test/support/launcher/free-ports.js';
 import { etcdHttpClient } from './http-clients.js';
-import { findProgram, requireProgram, versionOf } from './installed-program.js';
+import { findProgram, requireProgram, versionOf } from '../../../../test/support/installed-program.js';
 import { MEMBER_COUNT, MemberGroup, type MemberPlan } from './member-group.js';
 import {
   BULK_INSERT_KEYS,
@@ -29,7 +29,7 @@ const BULK_FLAGS = { 'snapshot-count': Math.round(100_000 / BULK_INSERT_KEYS) };
 export const etcdSystem: System = {
   name: 'etcd',
   title: 'etcd (npm etcd3)',
-  abilities: ['put', 'kv', 'lock', 'watch', 'leader', 'http', 'sessions'],
+  abilities: ['kv', 'lock', 'watch', 'leader', 'http', 'sessions'],
   missing: () => (findProgram('etcd') === null ? 'etcd (Debian: etcd-server)' : null),
   version: () => versionOf(requireProgram('etcd'), '--version'),
   create: async (directory, { isBulkLoaded }) =>

@@ -1,7 +1,7 @@
 import { MainThreadHeartbeat } from '@latchkey/sdk-core';
 import { nodeClock } from '../../../../apps/sdk/src/node/node-clock.js';
 import { createSocketConnector } from '../../../../apps/sdk/src/node/socket-connector.js';
-import { JsonConnection } from './http-clients.js';
+import { JsonConnection } from '../../../../test/support/measuring/json-connection.js';
 import type { Session } from './system.js';
 
 const spareConnections = new Map<string, JsonConnection[]>();

@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { Pool } from 'pg';
 import { accountFor } from '../../../../apps/cli/src/postgres/postgres-account.js';
 import { postgresBinaries } from '../../../../apps/cli/src/postgres/postgres-binaries.js';
-import { versionOf } from './installed-program.js';
+import { versionOf } from '../../../../test/support/installed-program.js';
 import { LEASE_TABLE_SCHEMA, LeaseTableClient } from './lease-table-client.js';
 import { SinglePostgres } from './single-postgres.js';
 import type { Client, Cluster, Member, System } from './system.js';
@@ -15,7 +15,7 @@ export const leaseTableSystem: System = {
   name: 'lease-table',
   title: 'a lease table on one Postgres (npm pg)',
   isReplicated: false,
-  abilities: ['put', 'kv', 'lock'],
+  abilities: ['kv', 'lock'],
   missing: () => null,
   version: async () => {
     const binaries = await postgresBinaries({

@@ -2,7 +2,7 @@ import { withRuntimeSettings } from '../../../../apps/cli/src/supervisor/node-ru
 import { builtFile } from '../../../../test/support/launcher/built-file.js';
 import { nodeIds, placeNode, type NodePlace } from '../../../../test/support/launcher/nodes.js';
 import { waitFor } from '../../../../test/support/wait-for.js';
-import { activeUrl } from '../standby/active-process.js';
+import { activeUrl } from '../../../../test/support/measuring/active-process.js';
 import { LatchkeyCluster, NO_QUOTA, type RunningNode } from './latchkey-cluster.js';
 import { latchkeySystem } from './latchkey-system.js';
 import { MemberGroup, type MemberPlan } from './member-group.js';

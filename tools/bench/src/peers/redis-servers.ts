@@ -1,7 +1,7 @@
 import { Redis } from 'ioredis';
 import { join } from 'node:path';
 import { waitFor } from '../../../../test/support/wait-for.js';
-import { findProgram, requireProgram, versionOf } from './installed-program.js';
+import { findProgram, requireProgram, versionOf } from '../../../../test/support/installed-program.js';
 import { MemberGroup, type MemberPlan } from './member-group.js';
 import { freePorts } from '../../../../test/support/launcher/free-ports.js';
 import type { Client, Cluster, Member } from './system.js';

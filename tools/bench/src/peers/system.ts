@@ -1,6 +1,6 @@
 /**
  * `latchkey` runs on Postgres and `embedded` on the embedded store. `redlock` is three Redis servers with the
- * redlock client, for locks alone. `bare` shows what Node allows. `one-postgres` is Latchkey with a standby,
+ * redlock client, for locks alone. `one-postgres` is Latchkey with a standby,
  * and `lease-table` is that Postgres without Latchkey.
  */
 export const SYSTEM_NAMES = [
@@ -11,12 +11,11 @@ export const SYSTEM_NAMES = [
   'etcd',
   'zookeeper',
   'redlock',
-  'bare',
 ] as const;
 export type SystemName = (typeof SYSTEM_NAMES)[number];
 
-/** What a workload needs. `kv`: also reads. `leader`: more than one member, one of which can be lost. `sdk`: serves Latchkey's SDK. */
-export type Ability = 'put' | 'kv' | 'lock' | 'watch' | 'leader' | 'http' | 'sessions' | 'sdk';
+/** What a workload needs. `leader`: more than one member, one of which can be lost. */
+export type Ability = 'kv' | 'lock' | 'watch' | 'leader' | 'http' | 'sessions';
 
 /** The most operations that etcd allows in a transaction. */
 export const BULK_INSERT_KEYS = 128;

@@ -1,5 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { readProcessUsage } from '../process-usage.js';
+import { readProcessUsage } from '../../../../test/support/measuring/process-usage.js';
 
 /** Linux counts CPU time of a process in these ticks (USER_HZ), whatever the kernel's own rate is. */
 const CLOCK_TICKS_PER_SECOND = 100;

@@ -4,7 +4,7 @@ import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { freePorts } from '../../../../test/support/launcher/free-ports.js';
 import { waitFor } from '../../../../test/support/wait-for.js';
-import { findProgram, requireProgram } from './installed-program.js';
+import { findProgram, requireProgram } from '../../../../test/support/installed-program.js';
 import { MEMBER_COUNT, MemberGroup, type MemberPlan } from './member-group.js';
 import type { Client, Cluster, Member, Purpose, Session, System } from './system.js';
 import { connectZooKeeper, openZooKeeperSession } from './zookeeper-client.js';
@@ -22,7 +22,7 @@ const ANSWER_LIMIT_MS = 1_000;
 export const zookeeperSystem: System = {
   name: 'zookeeper',
   title: 'ZooKeeper (node-zookeeper-client)',
-  abilities: ['put', 'kv', 'lock', 'watch', 'leader', 'sessions'],
+  abilities: ['kv', 'lock', 'watch', 'leader', 'sessions'],
   missing: () => {
     if (findProgram('java') === null) return 'java';
     return existsSync(JAR) ? null : `${JAR} (Debian: zookeeper)`;

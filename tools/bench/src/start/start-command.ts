@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import pg from 'pg';
 import { startEmbeddedPostgres } from '../../../../apps/cli/src/postgres/embedded-postgres.js';
-import { positiveInteger } from '../option-parsers.js';
-import { summarize } from '../statistics.js';
+import { positiveInteger } from '../../../../test/support/measuring/option-parsers.js';
+import { summarize } from '../../../../test/support/measuring/statistics.js';
 import { TimedStarts } from './timed-starts.js';
 
 type Build = { readonly checkout: string; readonly starts: TimedStarts; readonly rounds: Record<string, number>[] };

@@ -2,7 +2,7 @@ import type { SystemName } from '../../peers/system.js';
 import type { Failure, WarmUpRecord } from '../run-comparison.js';
 import type { ResultRow } from '../comparison-results.js';
 import type { ComparisonSettings } from '../comparison-settings.js';
-import type { Machine } from '../machine.js';
+import type { Machine } from '../../../../../test/support/measuring/machine.js';
 import { QUANTITIES } from '../quantity.js';
 
 export type ComparisonReport = {

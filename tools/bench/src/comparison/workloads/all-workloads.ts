@@ -7,7 +7,6 @@ import { clusterWarmUp, FLEET_WORKLOADS, HTTP_WORKLOADS } from './fleet-workload
 import { idleCost, idleSessions } from './idle-cost.js';
 import { LEADER_LOSS_WORKLOADS } from './leader-loss.js';
 import { GROWTH_WORKLOADS, heaviestLoad, LOAD_WORKLOADS } from './load-workloads.js';
-import { readOnlyClient } from './read-only-client.js';
 import { restart } from './restart.js';
 import { restedMemory } from './rested-memory.js';
 import { WATCH_WORKLOADS } from './watch-fan-out.js';
@@ -23,7 +22,6 @@ export const ALL_WORKLOADS: readonly Workload[] = [
   contendedLock,
   ...HTTP_WORKLOADS,
   ...WATCH_WORKLOADS,
-  readOnlyClient,
   ...LEADER_LOSS_WORKLOADS,
   restedMemory,
   idleSessions,

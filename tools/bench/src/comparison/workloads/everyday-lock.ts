@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { summarize } from '../../statistics.js';
+import { summarize } from '../../../../../test/support/measuring/statistics.js';
 import { samplesOf } from '../quantity.js';
 import { DURABLE_SYSTEMS, type Workload } from '../workload.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';

@@ -1,5 +1,5 @@
 import { BULK_INSERT_KEYS, type Client, type KeyValueClient } from '../../peers/system.js';
-import { summarize } from '../../statistics.js';
+import { summarize } from '../../../../../test/support/measuring/statistics.js';
 import type { KeySpace } from '../bench-data.js';
 import { CpuMeter } from '../cpu-meter.js';
 import { samplesOf } from '../quantity.js';

@@ -45,7 +45,6 @@ const heaviestPuts = oneClient('put', 512);
 /** Also reads the memory at the end of each turn, before an idle runtime can return any. */
 export const heaviestLoad: Workload = {
   ...heaviestPuts,
-  needs: ['kv'],
   start: async (context) => {
     const trial = await heaviestPuts.start(context);
     return {
@@ -61,7 +60,6 @@ export const heaviestLoad: Workload = {
 export const GROWTH_WORKLOADS: readonly Workload[] = (['put', 'get'] as const).map((operation) => ({
   ...oneClient(operation, 64, WORKLOAD_NAMES.growth(operation)),
   name: 'growth',
-  needs: ['kv'],
   stage: 'large',
   systems: [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd'],
   isOptional: true,

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { summarize } from '../../statistics.js';
+import { summarize } from '../../../../../test/support/measuring/statistics.js';
 import { valueOf, writeOf } from '../bench-data.js';
 import { samplesOf } from '../quantity.js';
 import { WORKLOAD_NAMES, type WatchConnections } from '../workload-names.js';

@@ -1,6 +1,6 @@
 // The program that Callgrind counts for puts, gets and lock pairs.
 import type { Latchkey } from '@latchkey/sdk';
-import { linearizableGet, lockPair, put } from '../../workloads.js';
+import { linearizableGet, lockPair, put } from '../../../../../test/support/measuring/workloads.js';
 import { startCluster } from './cluster.js';
 import { countWindows, type Window } from './window.js';
 
