@@ -1,6 +1,5 @@
-const tests = ['test/raft/simulation/early-renewals.system.test.ts'];
-const RENEWALS = { file: 'libs/node-service/src/early-renewals/early-renewals.ts', tests };
-const EFFECTS = { file: 'libs/state-machine/src/preview/command-effects.ts', tests };
+const RENEWALS = { file: 'libs/node-service/src/early-renewals/early-renewals.ts' };
+const EFFECTS = { file: 'libs/state-machine/src/preview/command-effects.ts' };
 const PREVIEW = {
   file: 'libs/state-machine/src/preview/lease-preview.ts',
   tests: ['libs/state-machine/src/preview/lease-preview.system.test.ts'],

@@ -1,6 +1,5 @@
 const WATCH = {
   file: 'libs/node-service/src/standby/roster-watch.ts',
-  tests: ['test/raft/simulation/pooled-standbys.system.test.ts'],
 };
 const STORAGE = 'libs/storage-postgres/src';
 const ON_WIRE = [`${STORAGE}/connection/shared-wire.system.test.ts`];

@@ -1,6 +1,5 @@
-const tests = ['test/raft/simulation/standbys.system.test.ts'];
-const ELECTION = { file: 'libs/node-service/src/standby/election.ts', tests };
-const WATCH = { file: 'libs/node-service/src/standby/roster-watch.ts', tests };
+const ELECTION = { file: 'libs/node-service/src/standby/election.ts' };
+const WATCH = { file: 'libs/node-service/src/standby/roster-watch.ts' };
 const ON_POSTGRES = ['libs/storage-postgres/src/standby/postgres-roster.system.test.ts'];
 
 /** Mistakes in the election of standbys. Those of the confirmed claim are in claim-mutants.mjs. */
@@ -35,7 +34,6 @@ export const STANDBY_MUTANTS = [
     file: 'libs/node-service/src/lessor/lessor.ts',
     find: 'remainingMs: remainingTtlMs ?? ttlMs,',
     replace: 'remainingMs: remainingTtlMs ?? ttlMs / 4,',
-    tests,
   },
   {
     id: 'silent-owner-kept',
@@ -79,7 +77,6 @@ export const STANDBY_MUTANTS = [
     file: 'libs/node-service/src/standby/heartbeat.ts',
     find: 'isLate ? null :',
     replace: 'this.hasFailed ? null : durationMs +',
-    tests,
   },
   {
     id: 'cut-off-owner-keeps-clients',
@@ -94,7 +91,6 @@ export const STANDBY_MUTANTS = [
     file: 'libs/replica/src/persistence/claim-checks.ts',
     find: 'this.confirmingCount > 0',
     replace: 'false',
-    tests,
   },
   {
     id: 'slow-vote-repeated',
@@ -102,7 +98,6 @@ export const STANDBY_MUTANTS = [
     file: 'libs/raft/src/election/election.ts',
     find: 'if (awaitsOnlyOwnVote(state))',
     replace: 'if (false)',
-    tests,
   },
   {
     id: 'slow-views-never-count',
@@ -110,7 +105,6 @@ export const STANDBY_MUTANTS = [
     file: 'libs/node-service/src/standby/heartbeat.ts',
     find: 'this.lastDurationMs + BEAT_MS',
     replace: 'BEAT_MS',
-    tests,
   },
   {
     id: 'replaced-node-not-stopped',

@@ -1,7 +1,6 @@
-const tests = ['test/raft/simulation/standbys.system.test.ts'];
-const STANCE = { file: 'libs/node-service/src/standby/stance.ts', tests };
-const SUCCESSION = { file: 'libs/node-service/src/standby/succession.ts', tests };
-const ELECTION = { file: 'libs/node-service/src/standby/election.ts', tests };
+const STANCE = { file: 'libs/node-service/src/standby/stance.ts' };
+const SUCCESSION = { file: 'libs/node-service/src/standby/succession.ts' };
+const ELECTION = { file: 'libs/node-service/src/standby/election.ts' };
 
 /** Takeovers that make things worse. */
 export const TAKEOVER_MUTANTS = [

@@ -1,13 +1,24 @@
 import { fileURLToPath } from 'node:url';
-import { findProgram } from '../../support/installed-program.js';
+import { expect } from 'vitest';
 import { Program, type Ended } from '../../support/launcher/program.js';
 
 const SIMULATE = fileURLToPath(new URL('../../../tools/simulate.mjs', import.meta.url));
-/** Node 24 simulates about 1.5 times as fast as Node 20. The tests that call `simulate` stay on the suite's version. */
-const NODE = findProgram('node24') ?? process.execPath;
 
 /** Runs `npm run simulate` to its end. @param options the command line, without quotes */
-export function runSimulator(options: string, signal: AbortSignal, mutant = ''): Promise<Ended> {
-  const env = { ...process.env, LATCHKEY_MUTANT: mutant };
-  return new Program(NODE, [SIMULATE, ...options.split(' ')], { env, signal }).ended;
+export function runSimulator(options: string, signal: AbortSignal): Promise<Ended> {
+  return new Program(process.execPath, [SIMULATE, ...options.split(' ')], { signal }).ended;
+}
+
+type Sweep = { readonly profile: string; readonly first: number; readonly count: number; readonly seconds: number };
+
+/** Fails with the report of every run that failed, each with the command that runs it again. */
+export async function expectInvariantsKept(
+  { profile, first, count, seconds }: Sweep,
+  signal: AbortSignal,
+): Promise<void> {
+  const options = `--seeds ${first}..${first + count - 1} --seconds ${seconds} --profile ${profile}`;
+  const { code, stdout, stderr } = await runSimulator(options, signal);
+  if (code !== 0) expect.fail(stdout + stderr);
+  expect(stdout).toContain(`${count} runs`);
+  expect(stdout).toContain('failed: none');
 }

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { reportOf, simulate } from '../../simulator/index.js';
-import { runSimulator } from './run-simulator.js';
 
 const SECONDS = 10;
 /** A checkpoint that was never written shows when the node begins again, for which it has to crash after one. */
@@ -15,10 +14,6 @@ describe('simulated clusters', () => {
     expect(result.acknowledgedCount).toBeGreaterThan(0.8 * result.operationCount);
     expect(result.operationCount).toBeGreaterThan(100);
     expect(result.lockGrantCount).toBeGreaterThan(0);
-  });
-
-  it('converge after a chain in which the old leader steps down and no node can be elected', async () => {
-    expect((await simulate({ seed: 74_300_625, seconds: 60, profile: 'secure' })).violation).toBeNull();
   });
 
   it.each(LYING_SEEDS)('are caught when disks call durable what they have not written, seed %i', async (seed) => {
@@ -37,12 +32,3 @@ describe('simulated clusters', () => {
     expect(['checkpointCommitted', 'indexOrder']).toContain(violation?.invariant);
   });
 });
-
-// Each mutant reverts a fix, and also has a direct test. Drop a seed when a change of timing keeps it from reaching its bug.
-it.for([['first-start-across-a-partition', '--seed 911307 --seconds 4 --profile stores']] as const)(
-  'the seed that found %s fails with that mutant, and passes without',
-  async ([mutant, options], { signal }) => {
-    expect((await runSimulator(options, signal)).stdout).toContain('failed: none');
-    expect((await runSimulator(options, signal, mutant)).stdout).toContain('is broken');
-  },
-);

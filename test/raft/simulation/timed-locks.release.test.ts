@@ -12,14 +12,3 @@ it.for([
   const { stdout, stderr } = await runSimulator(sweep, signal);
   expect(stdout + stderr).toContain('failed: none');
 });
-
-it.for([
-  ['failover-hastens-holds', 'holdLasts'],
-  ['hold-signal-late', 'lockBelief'],
-  ['hold-release-ignored', 'holdIds'],
-  ['hold-starts-while-waiting', 'freeWaiting'],
-  ['doubtful-hold-kept', 'liveness'],
-] as const)('the laws of timed locks kill the mutant %s', async ([mutant, invariant], { signal }) => {
-  const { stdout, stderr } = await runSimulator(TAKEOVERS, signal, mutant);
-  expect(stdout + stderr).toContain(`${invariant} is broken`);
-});

@@ -22,6 +22,14 @@ const SETTLE_MS = 40_000;
 /** Longer than any silence or missing link that could still cause a takeover. */
 const STABLE_MS = 5_000;
 
+const drawIsApart = (random: Random): boolean => random.chance(APART_CHANCE);
+
+/** Whether the processes have no network between them. It is a run's first draw. */
+export const lacksNetwork = (seed: number): boolean => drawIsApart(new Random(seed, 'standbys'));
+export const hasHazards = (seed: number): boolean => [4, 5].includes(seed % 10);
+export const hasLargeStore = (seed: number): boolean => [7, 16, 17].includes(seed % 20);
+export const repeatsOneIncident = (seed: number): boolean => seed % 100 === 0;
+
 /** The profile `standbys`: two or three processes on one store, and their incidents, either one at a time or overlapping. */
 export class Standbys {
   private readonly context: StandbyWorld;
@@ -44,7 +52,7 @@ export class Standbys {
       note('standby takeover', id);
       this.laws.claimed(id);
     });
-    const isApart = random.chance(APART_CHANCE);
+    const isApart = drawIsApart(random);
     if (isApart) note('standby network missing');
     const pooling = poolingOf(world.plan.seed);
     this.context = {
@@ -87,8 +95,8 @@ export class Standbys {
     return Object.entries({
       ...INCIDENTS,
       ...(this.context.pooling === 'all' && POOLER_INCIDENTS),
-      ...([4, 5].includes(this.world.plan.seed % 10) && HAZARDS),
-      ...([7, 16, 17].includes(this.world.plan.seed % 20) && LARGE_STORE),
+      ...(hasHazards(this.world.plan.seed) && HAZARDS),
+      ...(hasLargeStore(this.world.plan.seed) && LARGE_STORE),
       ...(hasSlowDatabase(this.world.plan.seed) && SLOW_DATABASE),
     });
   }
@@ -99,7 +107,7 @@ export class Standbys {
     const incidents = this.incidents.filter(([, { needsNoStandby }]) => size > 1 || needsNoStandby);
     // Every hundredth seed repeats one incident, and so reaches its rare timings.
     const { seed } = world.plan;
-    const repeated = seed % 100 === 0 ? incidents[(seed / 100) % incidents.length] : undefined;
+    const repeated = repeatsOneIncident(seed) ? incidents[(seed / 100) % incidents.length] : undefined;
     this.laws.allow({ cause: 'the first start', takeovers: 1, mayFailClients: false });
     await this.settle();
     // Each kind comes once before any comes again, and those that only some seeds have come first.
