@@ -64,9 +64,15 @@ describe('a deploy', { tags: ['linux', 'postgres', 'bash', 'curl', 'psql', 'pyth
     replicas.expectExactCounts();
   });
 
-  it("of the README's program keeps exact counts through three replicas", async () => {
+  it("of the README's program, with partitions added, keeps exact counts through three replicas", async () => {
+    const feeds = `await latchkey.partitions('feeds', { names: ['acme', 'globex'] }).join(async ({ name, signal }) => {
+      while (!signal.aborted) await step(name);
+    });`;
     const replicas = await Replicas.of('README.md service', (source) =>
-      source.replace(/chargeCustomer\(.*\)/, 'step()').replace('doWork(', 'step('),
+      source
+        .replace(/chargeCustomer\(.*\)/, 'step()')
+        .replace('doWork(', 'step(')
+        .replace('void latchkey.election', `${feeds}\n$&`),
     );
     const names = ['a', 'b', 'c'];
     const running = await Promise.all(names.map((name) => replicas.start(name)));
@@ -77,7 +83,8 @@ describe('a deploy', { tags: ['linux', 'postgres', 'bash', 'curl', 'psql', 'pyth
       await stopDuringStep(running.shift() ?? expect.fail(), finish);
       running.push(next);
     }
-    for (const feed of ['acme', 'globex']) await expect.poll(() => replicas.read('steps')).toContain(`${feed} new-`);
+    for (const work of ['acme', 'globex', 'schedule'])
+      await expect.poll(() => replicas.read('steps')).toContain(`${work} new-`);
     await Promise.all(running.map(stop));
     replicas.expectExactCounts();
     expect(replicas.read('count-work')).toBe('6');

@@ -123,7 +123,7 @@ export const EXPECTED: Readonly<Record<string, Effect>> = {
     },
   },
 
-  'README.md service': runsPartitions('feeds', 2),
+  'README.md service': all(leads('scheduler'), follows(MAX, { shown: (max) => `the limit is now ${max}` })),
   'docs/README.md service': all(runsJob('invoices'), follows(MAX, { shown: (max) => `the limit is now ${max}` })),
   'docs/guide/cron.md report': runsJob('report'),
   'docs/guide/cron.md retry': runsJob('export'),
