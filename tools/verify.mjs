@@ -26,7 +26,7 @@ const CHECKS = [
     ],
   ],
   ['unused code', bin('knip'), ['--no-progress']],
-  ['format', bin('prettier'), ['--check', '--log-level', 'warn', '.']],
+  ['format', bin('oxfmt'), ['--check']],
   ['SDK reference', process.execPath, ['tools/sdk-reference.mjs', '--check']],
 ];
 

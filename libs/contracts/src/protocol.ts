@@ -41,7 +41,8 @@ export type RequestFrame = readonly [
  * id 0, which no request has, says why the node is about to close the connection (a frame that it could not read).
  */
 export type ResponseFrame = readonly (
-  readonly [id: number, ok: 1, result: ClientResult] | readonly [id: number, ok: 0, error: ErrorBody]
+  | readonly [id: number, ok: 1, result: ClientResult]
+  | readonly [id: number, ok: 0, error: ErrorBody]
 )[];
 
 /** Node → client, event `watch`. */

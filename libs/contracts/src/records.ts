@@ -17,7 +17,9 @@ export type WireRecord = {
 
 /** One key, every key with a prefix, or a half-open range [from, to). Exactly one form is given. */
 export type WireRange =
-  { readonly key: string } | { readonly prefix: string } | { readonly from: string; readonly to: string };
+  | { readonly key: string }
+  | { readonly prefix: string }
+  | { readonly from: string; readonly to: string };
 
 export type LockMode = 'exclusive' | 'shared' | 'semaphore';
 

@@ -12,7 +12,12 @@ export type ProposalRefusal = 'notLeader' | 'overloaded' | 'tooLarge' | 'transfe
 
 /** Why a leadership transfer failed. `timedOut`: the target did not take over within an election timeout. */
 export type TransferFailure =
-  'notLeader' | 'notVoter' | 'noTarget' | 'alreadyTransferring' | 'changePending' | 'timedOut';
+  | 'notLeader'
+  | 'notVoter'
+  | 'noTarget'
+  | 'alreadyTransferring'
+  | 'changePending'
+  | 'timedOut';
 
 /**
  * An action that the driver must carry out. Effects are run in the order given. Writes (`persist`, `installSnapshot`)

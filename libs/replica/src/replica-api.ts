@@ -168,7 +168,14 @@ export interface Replica<Outcome> {
  * - `removed`: the node was permanently removed from the cluster.
  */
 export type ReplicaPhase =
-  'starting' | 'admitting' | 'rejoining' | 'running' | 'recovering' | 'removed' | 'stopped' | 'failed';
+  | 'starting'
+  | 'admitting'
+  | 'rejoining'
+  | 'running'
+  | 'recovering'
+  | 'removed'
+  | 'stopped'
+  | 'failed';
 
 export type ReplicaStatus = RaftStatus & {
   readonly appliedIndex: LogIndex;

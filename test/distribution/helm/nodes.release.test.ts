@@ -19,7 +19,9 @@ async function chartPorts() {
 
 async function takeLock(pods: LoopbackPods, options: object) {
   const endpoints = environmentOf(pods.manifests)['LATCHKEY_ENDPOINTS']?.split(',');
-  return JSON.parse(await pods.exec(0, 'test/distribution/helm/lock-client.mjs', JSON.stringify({ endpoints, ...options })));
+  return JSON.parse(
+    await pods.exec(0, 'test/distribution/helm/lock-client.mjs', JSON.stringify({ endpoints, ...options })),
+  );
 }
 
 describe('the default release, on Postgres', { tags: ['postgres'] }, () => {

@@ -59,28 +59,25 @@ export function testPartitions(releases: readonly Release[]): void {
         await expect.poll(async () => (await statusOf(operator, task.id)).counts).toEqual({ running: 4 });
       });
 
-      it.concurrent(
-        'moves a partition to and from an old member, but not under a coordinator of 0.5',
-        async (context) => {
-          const { expect } = context;
-          const [first, { group }] = [await join(context, 'old'), await join(context, 'new')];
-          if (isAtLeast(release, '0.6.0')) {
-            await expect.poll(() => first.group.owned).toHaveLength(2);
-            const [taken = ''] = first.group.owned;
-            await group.move(taken);
-            await expect.poll(() => group.owned).toContain(taken);
-          } else await expect(group.move('0')).rejects.toThrow('older SDK');
-          await first.group.leave();
-          await expect.poll(() => group.owned).toHaveLength(4);
-          const old = await join(context, 'old');
-          await expect.poll(() => old.group.owned).toHaveLength(2);
-          const [name = ''] = group.owned;
-          for (const next of [old.group, group]) {
-            await group.move(name);
-            await expect.poll(() => next.owned).toContain(name);
-          }
-        },
-      );
+      it.concurrent('moves a partition to and from an old member, but not under a coordinator of 0.5', async (context) => {
+        const { expect } = context;
+        const [first, { group }] = [await join(context, 'old'), await join(context, 'new')];
+        if (isAtLeast(release, '0.6.0')) {
+          await expect.poll(() => first.group.owned).toHaveLength(2);
+          const [taken = ''] = first.group.owned;
+          await group.move(taken);
+          await expect.poll(() => group.owned).toContain(taken);
+        } else await expect(group.move('0')).rejects.toThrow('older SDK');
+        await first.group.leave();
+        await expect.poll(() => group.owned).toHaveLength(4);
+        const old = await join(context, 'old');
+        await expect.poll(() => old.group.owned).toHaveLength(2);
+        const [name = ''] = group.owned;
+        for (const next of [old.group, group]) {
+          await group.move(name);
+          await expect.poll(() => next.owned).toContain(name);
+        }
+      });
     },
   );
 }

@@ -15,7 +15,7 @@ export interface CodeBlock extends Document {
   readonly info?: string;
 }
 
-/** The characters that fit the site's column on a desktop. `.prettierrc.json` formats examples to the same width. */
+/** The characters that fit the site's column on a desktop. `.oxfmtrc.json` formats examples to the same width. */
 export const CODE_COLUMNS_MAX = 100;
 
 const FENCED_BLOCK = /^ *```((\w*)[^\n]*)\n(.*?)^ *```$/gms;

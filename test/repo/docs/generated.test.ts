@@ -25,7 +25,7 @@ const PAGES: Readonly<Record<string, () => Record<string, string>>> = {
 describe.each(Object.entries(PAGES))('%s', (page, sections) => {
   it('agrees with the code; if not, run `npm run docs:reference`', async () => {
     const path = join(ROOT, page);
-    await expect(await withSections(path, readSource(page), sections())).toMatchFileSnapshot(path);
+    await expect(withSections(path, readSource(page), sections())).toMatchFileSnapshot(path);
   });
 
   it('generates nothing that a site would read as a tag or a template', () => {

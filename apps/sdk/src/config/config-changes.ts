@@ -29,7 +29,8 @@ export type ConfigChangeOptions = {
 
 /** One write of an atomic change. `ifRevision`: the entry's revision that must be current; 0 if it must not exist. `replace` also deletes the keys below. */
 export type ConfigWrite = { readonly key: string; readonly ifRevision?: number; readonly replace?: boolean } & (
-  { readonly value: unknown; readonly secret?: boolean } | { readonly delete: true }
+  | { readonly value: unknown; readonly secret?: boolean }
+  | { readonly delete: true }
 );
 
 export type ConfigDifference = {

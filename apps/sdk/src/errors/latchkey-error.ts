@@ -3,7 +3,12 @@ import { brandError } from './error-brand.js';
 
 /** The server's codes, and those which only a client can have. */
 export type LatchkeyErrorCode =
-  ErrorCode | 'SESSION_LOST' | 'CLIENT_CLOSED' | 'STALE_FENCING_TOKEN' | 'ROLLOUT_ABORTED' | 'NOT_ACCEPTED';
+  | ErrorCode
+  | 'SESSION_LOST'
+  | 'CLIENT_CLOSED'
+  | 'STALE_FENCING_TOKEN'
+  | 'ROLLOUT_ABORTED'
+  | 'NOT_ACCEPTED';
 
 export type ErrorInfo = {
   readonly retry?: RetryClass;

@@ -34,7 +34,8 @@ export type HeartbeatCommand =
 export type ToHeartbeatWorker = (HeartbeatCommand & { readonly clientId: number }) | 'pong';
 
 export type FromHeartbeatWorker =
-  { readonly clientId: number; readonly goneLeaseId: string; readonly reason: string | undefined } | 'ping';
+  | { readonly clientId: number; readonly goneLeaseId: string; readonly reason: string | undefined }
+  | 'ping';
 
 type Client = {
   readonly renewer: LeaseRenewer;

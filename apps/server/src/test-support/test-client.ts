@@ -16,7 +16,8 @@ import {
 import * as parser from '../transport/sdk-wire/client-packet-parser.js';
 
 export type Response =
-  { readonly ok: true; readonly result: Record<string, unknown> } | { readonly ok: false; readonly error: ErrorBody };
+  | { readonly ok: true; readonly result: Record<string, unknown> }
+  | { readonly ok: false; readonly error: ErrorBody };
 
 const packr = new Packr({ useRecords: false, variableMapSize: true, useToJSON: false });
 

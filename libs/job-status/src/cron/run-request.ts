@@ -24,7 +24,8 @@ export type RunJobOptions = ControlOptions & {
   readonly signal?: AbortSignal | undefined;
   /** Called when the request has to wait for another run, and each time that its own run is seen to start. */
   readonly onProgress?:
-    ((progress: { readonly stage: 'waiting' | 'running'; readonly run: JobRun }) => void) | undefined;
+    | ((progress: { readonly stage: 'waiting' | 'running'; readonly run: JobRun }) => void)
+    | undefined;
 };
 
 /**

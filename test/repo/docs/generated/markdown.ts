@@ -1,4 +1,5 @@
-import { format, resolveConfig } from 'prettier';
+import { execFileSync } from 'node:child_process';
+import { ROOT } from '../../rules/source-files.js';
 
 const SECTION = /^(<!-- generated: (\S+) -->\n).*?^(<!-- end generated -->)$/gms;
 const NOTICE = '<!-- Do not edit: `npm run docs:reference` writes this from test/repo/docs/generated. -->';
@@ -15,11 +16,7 @@ export function table(headings: readonly string[], rows: readonly (readonly stri
  * Puts each section between its markers in the text of a page, and formats the page.
  * @throws Error unless the page has exactly one pair of markers for each section, in the same order
  */
-export async function withSections(
-  path: string,
-  text: string,
-  sections: Readonly<Record<string, string>>,
-): Promise<string> {
+export function withSections(path: string, text: string, sections: Readonly<Record<string, string>>): string {
   const marked = Array.from(text.matchAll(SECTION), ([, , name]) => name).join(', ');
   const wanted = Object.keys(sections).join(', ');
   if (marked !== wanted) throw new Error(`${path} has markers for [${marked}], but needs them for [${wanted}]`);
@@ -27,5 +24,7 @@ export async function withSections(
     SECTION,
     (_section, start: string, name: string, end: string) => `${start}${NOTICE}\n\n${sections[name]}\n\n${end}`,
   );
-  return format(filled, { ...(await resolveConfig(path)), filepath: path });
+  // Only the command reads the formatter's settings.
+  const args = ['node_modules/oxfmt/bin/oxfmt', `--stdin-filepath=${path}`];
+  return execFileSync(process.execPath, args, { cwd: ROOT, input: filled, encoding: 'utf8' });
 }

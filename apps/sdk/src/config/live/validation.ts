@@ -7,7 +7,8 @@ type StandardIssue = {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 };
 type StandardResult<Value> =
-  { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly StandardIssue[] };
+  | { readonly value: Value; readonly issues?: undefined }
+  | { readonly issues: readonly StandardIssue[] };
 
 /** A Standard Schema (Zod, Valibot, ArkType and others), or a class with class-validator decorators. */
 export type ConfigValidator<Value> =

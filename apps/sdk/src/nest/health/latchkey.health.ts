@@ -9,7 +9,8 @@ const DEFAULT_TIMEOUT_MS = 1_000;
 const checkOptions = optionCheck<{ readonly timeoutMs?: number }>('pingCheck', { timeoutMs: NUMBER });
 
 type Health =
-  { readonly status: 'up'; readonly leaderId: string } | { readonly status: 'down'; readonly message: string };
+  | { readonly status: 'up'; readonly leaderId: string }
+  | { readonly status: 'down'; readonly message: string };
 
 const down = (message: string): Health => ({ status: 'down', message });
 

@@ -19,7 +19,8 @@ export type Route =
   | { readonly kind: 'refuse'; readonly reason: string };
 
 export type Destination =
-  Extract<Route, { kind: 'local' | 'ownStatus' | 'refuse' }> | { readonly kind: 'tunnel'; readonly tunnel: Socket };
+  | Extract<Route, { kind: 'local' | 'ownStatus' | 'refuse' }>
+  | { readonly kind: 'tunnel'; readonly tunnel: Socket };
 
 /**
  * A connection that this process accepted while it did not serve. It has a tunnel of its own, so the active process counts and limits
