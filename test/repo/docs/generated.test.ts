@@ -40,7 +40,7 @@ describe('the generator', () => {
     expect(() => settingsReference(['LATCHKEY_NODE_ID', 'LATCHKEY_NEW'])).toThrow('describe LATCHKEY_NEW in');
   });
 
-  it('refuses a page that has lost a marker', async () => {
-    await expect(withSections('page.md', '# Limits\n', { first: '' })).rejects.toThrow('needs them for [first]');
+  it('refuses a page that has lost a marker', () => {
+    expect(() => withSections('page.md', '# Limits\n', { first: '' })).toThrow('needs them for [first]');
   });
 });
