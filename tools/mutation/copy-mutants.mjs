@@ -143,7 +143,7 @@ export const COPY_MUTANTS = [
   {
     id: 'dead-process-holds-version',
     breaks: 'an upgrade after a crash compacts the history of all keys',
-    file: 'libs/storage-postgres/src/copies/copy-watch.ts',
+    file: 'libs/replica/src/copies/copy-watch.ts',
     tests: ['test/e2e/standby/copies/held-version.release.test.ts'],
     find: "'stopping' && heartbeat !== null",
     replace: "'stopping'",

@@ -61,8 +61,19 @@ export {
   envelopeOfStoppedNode,
   proposedAtMsOf as proposedAtMsOfEnvelope,
 } from './proposals/proposal-envelope.js';
-export { RollCall } from './copies/roll-call.js';
-export { judgeStore, type Change, type Evidence, type Verdict } from './copies/verdict.js';
+export { isACopy } from './copies/copy-errors.js';
+export { CopyWatch, type CopyWatchOptions, type FoundCopy, type StoreRepairs } from './copies/copy-watch.js';
+export type { Change, Verdict } from './copies/verdict.js';
+export type {
+  CopySession,
+  LogEnd,
+  Origin,
+  OwnerSession,
+  ServerFingerprint,
+  Sighting,
+  StoreFacts,
+} from './ports/copy-database.js';
+export { together } from './together.js';
 export { createReplica } from './create-replica.js';
 export type { ReplicaErrorCode, RetryClass } from './replica-error.js';
 export { ReplicaError } from './replica-error.js';

@@ -3,5 +3,5 @@ export { followLogins } from './connection/logins.js';
 export { createPostgresStores } from './postgres-stores.js';
 export { openStoppedPostgresStore } from './open-stopped-store.js';
 export { PostgresRoster } from './standby/postgres-roster.js';
-export { CopyWatch, type FoundCopy, type StoreRepairs } from './copies/copy-watch.js';
+export { PostgresCopyWatch as CopyWatch } from './copies/postgres-copy-watch.js';
 export { PostgresPreview } from './preview/postgres-preview.js';

@@ -1,6 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { invariant, InvariantViolation, type NodeId } from '@latchkey/raft';
-import { LogStoreError, type DurableState, type LogStore, type NewHistory, type PersistBatch } from '@latchkey/replica';
+import {
+  LogStoreError,
+  type CopyWatch,
+  type DurableState,
+  type LogStore,
+  type NewHistory,
+  type PersistBatch,
+} from '@latchkey/replica';
 import { appendBatch, type Owned } from './log/append-batch.js';
 import { shownAddress } from './connection/database-address.js';
 import { BEGIN_READING, readState } from './log/log-reader.js';
@@ -20,7 +27,7 @@ import { LockWatch } from './connection/lock-watch.js';
 import { openWithSpares } from './connection/spare-connections.js';
 import { sessionName } from './connection/session-names.js';
 import { StoreConnection } from './connection/store-connection.js';
-import type { CopyChecks } from './copies/copy-checks.js';
+import { copySession } from './copies/copy-session.js';
 import { isMarkedFor, raiseStoreFormat } from './identity/store-format.js';
 import { begin, send, together } from './connection/statement-batch.js';
 import { takeReserved } from './connection/takeover-connections.js';
@@ -39,7 +46,7 @@ export type PostgresLogStoreOptions = {
   readonly lockCheckIntervalMs?: number;
   /** The id under which a standby has claimed the store. A load then fails as `fenced` if another process has it. */
   readonly claimedAs?: string | undefined;
-  readonly copies?: CopyChecks;
+  readonly copies?: CopyWatch;
   /** While a preview has a connection, returns a promise of its end. */
   readonly previewEnd?: () => Promise<void> | null;
 };
@@ -285,7 +292,7 @@ export class PostgresLogStore implements LogStore {
     const continuity = this.confirmed.assertNotRolledBack(client);
     if (!isTakeover) await continuity.then(() => requireTransactions(client));
     const checks = together([continuity, checkDurability(client, url), pendingChanges(connection, isTakeover)]);
-    await copies?.admit(client, this.owner, this.confirmed, checks);
+    await copies?.admit(copySession(client), this.owner, this.confirmed, checks);
     const [, , pending] = await checks;
     await migrate(connection, pending);
   }

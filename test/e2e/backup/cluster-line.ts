@@ -121,6 +121,7 @@ export class ClusterLine {
     const clocks = { processNowMs: nowMs, databaseNowMs: nowMs, declaredRevision: null };
     await renewStore(storesOn(this.firstDisk), {
       nodeId: N1,
+      clock: this.clock,
       verdict: { raisesTokens: true, endsLeases: isCopy, renamesHistory: isCopy },
       reachableVersion: CURRENT_BEHAVIOUR,
       revisionAbove: (issued) => firstRevision({ ...clocks, issued }),

@@ -8,7 +8,7 @@ import type { NodeSettings } from '../settings/settings.js';
 import { SettingsError } from '../settings/settings-error.js';
 import type { CopyWatch, PostgresPreview, PostgresRoster } from './postgres-log-store.js';
 
-export type { CopyWatch, FoundCopy } from './postgres-log-store.js';
+export type { CopyWatch } from './postgres-log-store.js';
 
 export type StandbyAdapters = {
   readonly CopyWatch: typeof CopyWatch;

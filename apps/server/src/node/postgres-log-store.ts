@@ -6,5 +6,4 @@ export {
   openStoppedPostgresStore,
   PostgresPreview,
   PostgresRoster,
-  type FoundCopy,
 } from '@latchkey/storage-postgres';

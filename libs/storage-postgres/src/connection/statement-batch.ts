@@ -1,6 +1,7 @@
 // Statements that start in the same tick go to the server in one message, and so take one round trip. The server runs
 // them in order. Unlike pipelining, this works through every pooler. Like pg-internals.ts, it relies on the handlers
 // that node-postgres calls on a `Submittable`.
+import { together } from '@latchkey/replica';
 import {
   DatabaseError,
   types,
@@ -10,6 +11,8 @@ import {
   type QueryResultRow,
   type Submittable,
 } from 'pg';
+
+export { together };
 
 /** One statement of a batch, and what the server has sent for it. */
 class Statement {
@@ -75,14 +78,6 @@ export async function copyOut(
   // If it kept the bytes, every 64 MiB of them would cause one.
   statement.bytes = Buffer.alloc(0);
   return bytes;
-}
-
-/** Like `Promise.all`, but waits for all steps, and throws the error that they would have thrown one after the other. */
-export async function together<Steps extends readonly unknown[] | []>(
-  steps: Steps,
-): Promise<{ -readonly [At in keyof Steps]: Awaited<Steps[At]> }> {
-  for (const result of await Promise.allSettled<unknown>(steps)) if (result.status === 'rejected') throw result.reason;
-  return Promise.all(steps);
 }
 
 /** For a read whose result may turn out not to be needed. Its error reaches only a caller that awaits it. */

@@ -1,5 +1,5 @@
 // What Postgres knows about a store, and a copy does not take along. None of it needs a superuser.
-import { LogStoreError } from '@latchkey/replica';
+import { LogStoreError, type ServerFingerprint } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { hasStartTime, NO_START_TIME } from '../connection/start-time.js';
 import { MIGRATIONS_TABLE, SCHEMA, CLAIM_TABLE, STORE_TABLE } from '../schema-names.js';
@@ -30,12 +30,6 @@ export const WAS_CREATED_IN_PLACE = `
 
 /** A function that is denied, missing, unsupported, or not usable with this server's storage. */
 const NOT_OFFERED = /^(42501|42883|0A000|55000)$/;
-
-export type ServerFingerprint = {
-  /** Differs after a promotion or a point-in-time recovery, and on another installation. */
-  readonly text: string;
-  readonly wasNeverPromoted: boolean;
-};
 
 /** Must run on a primary, outside a transaction. */
 export async function readServerFingerprint(client: ClientBase): Promise<ServerFingerprint> {

@@ -1,44 +1,10 @@
 // The origin is one row, with the fingerprints of the database in which the store's history is known to be complete.
-import { randomUUID } from 'node:crypto';
-import { LogStoreError } from '@latchkey/replica';
+import type { Origin, StoreFacts } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { MIGRATION_LOCK } from '../connection/session-names.js';
 import { IDENTITY_TABLE, ORIGIN_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
-import { PLACE, TABLES_FINGERPRINT, WAS_CREATED_IN_PLACE, type ServerFingerprint } from './fingerprint.js';
+import { PLACE, TABLES_FINGERPRINT, WAS_CREATED_IN_PLACE } from './fingerprint.js';
 import { send } from '../connection/statement-batch.js';
-
-export type Origin = {
-  readonly storeId: string;
-  readonly tables: string;
-  readonly server: string;
-  /** Null until Latchkey 0.7 has served. Latchkey 0.6 leaves it as it is. */
-  readonly place: string | null;
-  /** The revision at which this history began; 0 for the first. It orders histories. */
-  readonly firstRevision: number;
-};
-
-export type StoreFacts = {
-  readonly storeId: string;
-  readonly owner: string | null;
-  readonly term: number;
-  readonly lastIndex: number;
-  readonly tables: string;
-  readonly place: string;
-  readonly hasLed: boolean;
-  readonly isMarkedLost: boolean;
-  readonly wasCreatedInPlace: boolean;
-  /** The database server's clock. */
-  readonly nowMs: number;
-  readonly serverAgeMs: number;
-  /** Null until the store is first used with standbys. */
-  readonly origin: Origin | null;
-};
-
-/** A store id by which an operator or a process declares a copy. Every release's tables can hold it. */
-const DECLARATION = /^copy(?: above (\d+))?$/;
-
-/** The leading characters of a store id, which a new history inherits from the one that it replaces. */
-const LINEAGE_LENGTH = 18;
 
 /** A read of the origin must not wait for long behind the change of its table, which waits for a running dump. */
 const ADD_PLACE = `SET LOCAL lock_timeout = 200; ALTER TABLE ${ORIGIN_TABLE} ADD COLUMN IF NOT EXISTS place text`;
@@ -87,15 +53,14 @@ export async function readFacts(client: ClientBase): Promise<StoreFacts | null> 
   return (await send<StoreFacts>(client, READ_FACTS))[0] ?? null;
 }
 
-/** Records the origin and gives the store its id, if the store is still as expected. @throws LogStoreError fenced */
+/** Records the origin and gives the store its id, if the store is still as expected. */
 export async function writeOrigin(
   client: ClientBase,
   expected: Pick<StoreFacts, 'owner' | 'storeId' | 'lastIndex'>,
   { storeId, tables, server, firstRevision, place }: Origin,
-): Promise<void> {
+): Promise<boolean> {
   const values = [expected.owner, expected.storeId, expected.lastIndex, storeId, tables, server, firstRevision];
-  if ((await client.query(writeOriginWith(await addPlace(client)), [...values, place])).rowCount === 1) return;
-  throw new LogStoreError('fenced', 'the store changed while this process was checking whether it is a copy');
+  return (await client.query(writeOriginWith(await addPlace(client)), [...values, place])).rowCount === 1;
 }
 
 /** Upgrades the table of Latchkey 0.6. False if that must wait for the next owner, which then has less proof. */
@@ -108,45 +73,4 @@ async function addPlace(client: ClientBase): Promise<boolean> {
     if (error instanceof Error && 'code' in error && CANNOT_ALTER.test(String(error.code))) return false;
     throw error;
   }
-}
-
-/** Names a cluster across its histories. Two clusters, and a clone and its original, have different ones. */
-export const lineageOf = (storeId: string): string => storeId.slice(0, LINEAGE_LENGTH);
-
-/** The id of a store with a new history, in the lineage of `predecessor` or else in a new one. */
-export function newStoreId(predecessor: string | null): string {
-  const id = randomUUID();
-  return predecessor === null ? id : lineageOf(predecessor) + id.slice(LINEAGE_LENGTH);
-}
-
-/**
- * Durably demands a new history, unless one has begun since. The update moves the store's row, which makes the active
- * process check the store before its next write or confirmation.
- * @returns the store's id now
- */
-export async function declareCopy(client: ClientBase, { storeId }: StoreFacts): Promise<string> {
-  if (DECLARATION.test(storeId)) return storeId;
-  await client.query(`UPDATE ${STORE_TABLE} SET store_id = 'copy' WHERE id = 1 AND store_id = $1`, [storeId]);
-  return 'copy';
-}
-
-/** The revision that an operator has declared to be above all issued ones, if any. */
-export function declaredRevision({ storeId }: StoreFacts): number | null {
-  const digits = DECLARATION.exec(storeId)?.[1];
-  return digits === undefined ? null : Number(digits);
-}
-
-/** Why the store is known to have lost writes; null if there is no sign of that. */
-export function signOfLoss({ storeId, isMarkedLost, origin }: StoreFacts): string | null {
-  if (DECLARATION.test(storeId)) return 'an operator or a process has declared it one';
-  if (isMarkedLost) return 'a process has found that it lost data';
-  return origin === null || origin.storeId === storeId ? null : 'its store has another id than before';
-}
-
-/** The same for a store that has no origin to compare with. */
-export function signOfEarlierCopy(facts: StoreFacts, server: ServerFingerprint): string | null {
-  if (!facts.wasCreatedInPlace) return 'its tables were restored before LATCHKEY_STANDBY was set';
-  if (facts.term === 0) return null;
-  if (!facts.hasLed) return 'it was restored from a backup';
-  return server.wasNeverPromoted ? null : 'its server may have been promoted before LATCHKEY_STANDBY was set';
 }

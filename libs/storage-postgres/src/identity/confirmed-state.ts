@@ -1,8 +1,7 @@
-import { LogStoreError } from '@latchkey/replica';
+import { isACopy, LogStoreError, type CopyWatch, type LogEnd } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
-import { isACopy, type CopyChecks } from '../copies/copy-checks.js';
-import type { LogEnd } from '../copies/sighting.js';
+import { copySession } from '../copies/copy-session.js';
 import { CHECKPOINT_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 import { isBeingWritten } from './store-activity.js';
 import type { StoreClaim, StoreOwnership } from './store-claim.js';
@@ -44,7 +43,7 @@ export class ConfirmedState {
   constructor(
     private readonly ownership: StoreOwnership,
     private readonly owner: string,
-    private readonly copies?: CopyChecks,
+    private readonly copies?: CopyWatch,
   ) {}
 
   get logEnd(): LogEnd | null {
@@ -76,7 +75,7 @@ export class ConfirmedState {
 
   /** @throws LogStoreError `corrupt` with `isRollback`, or with standbys `fenced`; any error of the client */
   async assertNotRolledBack(client: ClientBase): Promise<void> {
-    await this.copies?.assertSameTables(client);
+    await this.copies?.assertSameTables(copySession(client));
     const loss = await this.findLoss(client);
     if (loss === null) return;
     if (this.copies !== undefined) throw isACopy(loss);

@@ -1,12 +1,13 @@
+import type { CopyWatch } from '@latchkey/replica';
 import { escapeLiteral, type ClientBase, type QueryResult } from 'pg';
 import type { DatabaseLink } from '../connection/database-link.js';
 import { sessionName } from '../connection/session-names.js';
 import { noteStep, startWait } from '../connection/slow-steps.js';
 import { StoreConnection } from '../connection/store-connection.js';
-import type { CopyChecks } from '../copies/copy-checks.js';
+import { copySession } from '../copies/copy-session.js';
 import { IDENTITY_TABLE } from '../schema-names.js';
 
-type Store = { readonly url: string; readonly nodeId: string; readonly copies?: CopyChecks };
+type Store = { readonly url: string; readonly nodeId: string; readonly copies?: CopyWatch };
 
 /**
  * Whether `owner` has the claim; null if the database cannot tell. It commits a write, because the log's connection may
@@ -28,13 +29,13 @@ export async function commitsAsOwner(
     connection = await StoreConnection.open(url, sessionName(nodeId, 'claim'), undefined, { onLink, share });
     const { client, link } = connection;
     // A stale replica may still name an owner that was replaced on the old primary.
-    if (share === undefined && (await copies?.isOriginal(client)) === false) return null;
+    if (share === undefined && (await copies?.isOriginal(copySession(client))) === false) return null;
     const waitedMs = startWait();
     await client.query('BEGIN');
     if (share !== undefined) {
       hasPooledSession = true;
       noteStep(url, 'queue', waitedMs() - link.loginMs);
-      await copies?.assertSameTables(client);
+      await copies?.assertSameTables(copySession(client));
     }
     return await updateAndCommit(client, escapeLiteral(owner));
   } catch {

@@ -1,6 +1,6 @@
 // A hosted database meters the bytes that it sends, so a beat returns only the heartbeats and what has changed.
-import type { ListedProcess, RosterView } from '@latchkey/replica';
-import { SIGHTING, type Sighting } from '../copies/sighting.js';
+import type { ListedProcess, RosterView, Sighting } from '@latchkey/replica';
+import { SIGHTING } from '../copies/sighting.js';
 import { IDENTITY_TABLE, PROCESS_TABLE, STORE_ROW } from '../schema-names.js';
 import { COUNTED_HEARTBEATS } from './heartbeat-counters.js';
 

@@ -1,4 +1,4 @@
-import { LogStoreError, type ProcessEntry, type Roster, type RosterView } from '@latchkey/replica';
+import { LogStoreError, type CopyWatch, type ProcessEntry, type Roster, type RosterView } from '@latchkey/replica';
 import { clientConfig } from '../connection/client-config.js';
 import { parseConnectionString } from '../connection/connection-string.js';
 import { shownAddress } from '../connection/database-address.js';
@@ -9,7 +9,7 @@ import { sessionName } from '../connection/session-names.js';
 import { isSetupMistake } from '../connection/setup-advice.js';
 import { openWithSpares } from '../connection/spare-connections.js';
 import type { StoreConnection } from '../connection/store-connection.js';
-import type { CopyWatch } from '../copies/copy-watch.js';
+import { copySession } from '../copies/copy-session.js';
 import { createOriginTable } from '../copies/origin.js';
 import { refusePartialStore } from '../copies/restore-progress.js';
 import { claimStore, migrate, type StoreOwnership } from '../identity/store-claim.js';
@@ -139,7 +139,7 @@ export class PostgresRoster implements Roster {
     await createRosterTable(connection);
     await stopAnalyzingStore(connection);
     await createOriginTable(connection.client);
-    await this.options.copies?.testify(connection.client);
+    await this.options.copies?.testify(copySession(connection.client));
   }
 
   private failure(error: unknown): Error {

@@ -6,6 +6,7 @@ export type Jump = {
   readonly nodeId: NodeId;
   readonly cluster: { readonly clusterVersion: number; readonly quotaBytes: number };
   readonly to: Revision;
+  readonly wallTimeMs: number;
 };
 
 /**
@@ -16,14 +17,14 @@ export type Jump = {
 export async function appendJump(
   logStore: LogStore,
   { hardState, base, entries }: DurableState,
-  { nodeId, cluster, to }: Jump,
+  { nodeId, cluster, to, wallTimeMs }: Jump,
 ): Promise<number> {
   const currentTerm = term(hardState.currentTerm + 1);
   const { index: lastIndex } = entries.at(-1) ?? base;
   const added: LogEntry[] = [];
   const add = (command: Command, behaviour: Behaviour): void => {
     const batch = encodeCommandBatch({ origin: { type: 'none' }, commands: [command] }, behaviour);
-    const data = envelopeOfStoppedNode(batch, currentTerm, Date.now());
+    const data = envelopeOfStoppedNode(batch, currentTerm, wallTimeMs);
     added.push({ type: 'command', index: logIndex(lastIndex + added.length + 1), term: currentTerm, data });
   };
   if (cluster.clusterVersion < BEHAVIOURS.jumps)

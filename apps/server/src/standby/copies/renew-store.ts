@@ -1,7 +1,14 @@
 import { MAX_FRAME_ROW_BYTES } from '@latchkey/backup';
 import type { Stores } from '@latchkey/node-service';
 import { invariant, logIndex, term, type NodeId, type SnapshotMeta } from '@latchkey/raft';
-import { LogStoreError, type CheckpointStore, type DurableState, type StateRow, type Verdict } from '@latchkey/replica';
+import {
+  LogStoreError,
+  type CheckpointStore,
+  type Clock,
+  type DurableState,
+  type StateRow,
+  type Verdict,
+} from '@latchkey/replica';
 import {
   AttachedKeys,
   BEHAVIOURS,
@@ -19,6 +26,7 @@ import { appendJump } from './append-jump.js';
 
 export type Renewal = {
   readonly nodeId: NodeId;
+  readonly clock: Pick<Clock, 'wallTimeMs'>;
   readonly verdict: Verdict;
   /** The highest cluster version that all running processes can follow. */
   readonly reachableVersion: number;
@@ -38,7 +46,7 @@ type Scanned = { readonly meta: StateMeta; readonly attached: AttachedKeys; read
  */
 export async function renewStore(
   { logStore, checkpoints }: Stores,
-  { nodeId, verdict, reachableVersion, revisionAbove }: Renewal,
+  { nodeId, clock, verdict, reachableVersion, revisionAbove }: Renewal,
 ): Promise<Renewed> {
   const durable = await logStore.load();
   const replayed = await replayStore({ durable, checkpointPages: () => pagesOf(checkpoints) });
@@ -53,7 +61,8 @@ export async function renewStore(
   const canJump = hasBegun && Math.max(cluster.clusterVersion, reachableVersion) >= BEHAVIOURS.jumps;
   if (canJump && !verdict.endsLeases) {
     const to = revision(revisionAbove(replayed.revision));
-    return { revision: to, lastIndex: await appendJump(logStore, durable, { nodeId, cluster, to }), keptHistory: true };
+    const lastIndex = await appendJump(logStore, durable, { nodeId, cluster, to, wallTimeMs: clock.wallTimeMs() });
+    return { revision: to, lastIndex, keptHistory: true };
   }
   const { meta, attached, lastWritten } = await scan(pages());
   const first = revision(revisionAbove(Math.max(lastWritten, highestIssued(meta, durable))));
