@@ -211,6 +211,8 @@ export type SimulationPlan = {
   /** Virtual length of the phase with faults. */
   readonly safetyMs: number;
   readonly electionTimeoutMs: number;
+  /** By default two election timeouts, which short faults reach. */
+  readonly diskStallTimeoutMs?: number;
   readonly heartbeatIntervalMs: number;
   readonly clientCount: number;
   readonly lockClientCount: number;

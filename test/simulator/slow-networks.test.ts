@@ -54,6 +54,18 @@ describe.each(SEEDS)('slow is not dead, seed %i', (seed) => {
     expect(await keepsLock()).toBe(true);
   });
 
+  it('makes a restarted follower ready, and reads at every node, with up to 300 ms between nodes', async () => {
+    const { cluster, world, severity } = await started();
+    world.behaviour = { ...world.behaviour, latencyMs: () => 150 * severity };
+    const follower = world.nodes.find((node) => node !== cluster.leader) ?? expect.fail('no follower');
+    follower.stop(() => follower.start());
+    await cluster.pass(TTL_MS);
+    const works = Promise.all(world.nodes.map((node) => cluster.work(cluster.connect([node]))));
+    const isAnyUnready = (): boolean => world.nodes.some((node) => node.incarnation?.service.node.isReady !== true);
+    expect(await world.runUntil(world.nowMs + TTL_MS, isAnyUnready)).toBe(false);
+    await cluster.finish(works);
+  });
+
   it("writes and reads a large value over a client's narrow link", async () => {
     const { cluster, client, severity, keepsLock } = await started();
     cluster.clientLinks = { bytesPerMs: NARROW_BYTES_PER_MS / severity };

@@ -22,6 +22,7 @@ const PROGRAMS = [
   'node20',
   'node24',
   'pgrep',
+  'pgbench',
   'pgbouncer',
   'pgbouncer-new',
   'pgpool',

@@ -1,5 +1,7 @@
 const SIMULATED = ['test/simulator/slow-networks.test.ts'];
 const SDK = ['apps/sdk/src/connection/slow-network.test.ts'];
+const VOTES = ['libs/raft/src/election/disk-stall.test.ts'];
+const slowStores = (name) => ['test/simulator/slow-stores.system.test.ts', `--testNamePattern=${name}`];
 
 /** Mistakes that take something slow for dead. */
 export const SLOW_NETWORK_MUTANTS = [
@@ -66,5 +68,85 @@ export const SLOW_NETWORK_MUTANTS = [
     find: 'this.sender?.transferring(peer);',
     replace: '',
     tests: SIMULATED,
+  },
+  {
+    id: 'idle-check-counts-as-stall',
+    breaks: 'a write that waits behind the idle check makes a slow store look dead',
+    file: 'libs/raft/src/log/durability.ts',
+    find: 'if (this.pending[0] !== undefined) this.pending[0].dueSinceMs = nowMs;',
+    replace: '',
+    tests: slowStores('costs no call|every node ready'),
+  },
+  {
+    id: 'stall-ignores-other-stores',
+    breaks: 'a large write deposes a leader whose peers are as slow',
+    file: 'libs/raft/src/election/disk-stall.ts',
+    find: 'Math.max(forSizeMs, atLeastMs)',
+    replace: 'forSizeMs',
+    tests: slowStores('to the peers'),
+  },
+  {
+    id: 'stall-ignores-size',
+    breaks: 'a large write deposes a leader with a narrow link to its store',
+    file: 'libs/raft/src/election/disk-stall.ts',
+    find: 'Math.max(1, durability.writingBytes / BYTES_PER_STALL_TIMEOUT)',
+    replace: '1',
+    tests: slowStores('large write'),
+  },
+  {
+    id: 'dead-store-taken-for-slow',
+    breaks: 'a leader whose store alone is dead stays five times as long',
+    file: 'libs/raft/src/replication/commit.ts',
+    find: 'state.durability.noteCommitted(state.commitIndex, state.nowMs);',
+    replace: '',
+    tests: slowStores('alone is dead'),
+  },
+  {
+    id: 'late-vote-ignored',
+    breaks: 'a voter with a slow store elects no leader',
+    file: 'libs/raft/src/election/election.ts',
+    find: 'state.votesGranted === null || response.term',
+    replace: "state.role !== 'candidate' || response.term",
+    tests: slowStores('leader that serves'),
+  },
+  {
+    id: 'votes-outlive-election',
+    breaks: 'a node leads twice in one term',
+    file: 'libs/raft/src/election/roles.ts',
+    find: 'state.votesGranted = null;\n    state.votesDueMs',
+    replace: 'state.votesDueMs',
+    tests: VOTES,
+  },
+  {
+    id: 'rival-overtakes-slow-votes',
+    breaks: 'candidates on slow stores keep deposing each other',
+    file: 'libs/raft/src/election/election.ts',
+    find: ' || nowMs < votesDueMs',
+    replace: '',
+    tests: VOTES,
+  },
+  {
+    id: 'transfer-ignores-slow-stores',
+    breaks: 'every leadership transfer on slow stores times out',
+    file: 'libs/raft/src/election/leadership-transfer.ts',
+    find: 'Math.max(usualMs, WRITES_PER_TRANSFER_STEP * delayMs)',
+    replace: 'usualMs',
+    tests: slowStores('transfer succeed'),
+  },
+  {
+    id: 'slow-read-dropped',
+    breaks: 'a distant follower never gets ready',
+    file: 'libs/raft/src/reads.ts',
+    find: 'sentCount < MAX_READ_REQUESTS',
+    replace: 'false',
+    tests: [...SIMULATED, '--testNamePattern=restarted follower'],
+  },
+  {
+    id: 'slow-follower-unready',
+    breaks: 'a follower whose store is slow refuses its clients',
+    file: 'libs/node-service/src/cluster/follower-check.ts',
+    find: 'PATIENCE_WRITES = 2',
+    replace: 'PATIENCE_WRITES = 0',
+    tests: slowStores('every node ready'),
   },
 ];

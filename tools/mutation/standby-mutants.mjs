@@ -96,7 +96,7 @@ export const STANDBY_MUTANTS = [
     id: 'slow-vote-repeated',
     breaks: 'a sole voter on a slow database campaigns for ever',
     file: 'libs/raft/src/election/election.ts',
-    find: 'if (awaitsOnlyOwnVote(state))',
+    find: 'if (isVoteInFlight(state))',
     replace: 'if (false)',
   },
   {

@@ -10,7 +10,7 @@ export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 /** `transferring`: a leadership transfer is in progress; retry at the next leader. */
 export type ProposalRefusal = 'notLeader' | 'overloaded' | 'tooLarge' | 'transferring';
 
-/** Why a leadership transfer failed. `timedOut`: the target did not take over within an election timeout. */
+/** Why a leadership transfer failed. `timedOut`: the target did not take over in time. */
 export type TransferFailure =
   | 'notLeader'
   | 'notVoter'

@@ -16,3 +16,4 @@ export type { DurableRaftState } from './raft-state.js';
 export type { PeerProgress, RaftStatus } from './raft-status.js';
 export { seededRandom } from './random-source.js';
 export type { LogPosition, SnapshotMeta } from './log/snapshot-meta.js';
+export { transferWaitMs } from './election/leadership-transfer.js';

@@ -13,6 +13,8 @@ export type Input =
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
   /** This persist effect and all before it are durable. */
   | { readonly type: 'persisted'; readonly persistId: PersistId }
+  /** The store completed a write that the core did not request, which shows that it works and how fast. */
+  | { readonly type: 'storeChecked'; readonly durationMs: number }
   /** The driver's state machine has applied everything up to and including `index`. */
   | { readonly type: 'applied'; readonly index: LogIndex }
   | {

@@ -45,6 +45,7 @@ describe('start', () => {
       snapshotIndex: 0,
       transferTarget: null,
       isDiskStalled: false,
+      writeDelayMs: 0,
       membership: membershipOf([N1, N2, N3]),
       progress: [],
     });

@@ -2,7 +2,7 @@ import { sendHeartbeats } from './replication/append-sender.js';
 import { advanceLeaderCommit, announceCommit, handOutCommitted } from './replication/commit.js';
 import { handleCheckpointed, handleTrimLog } from './snapshots/compaction.js';
 import { diskStallDeadlineMs, stepDownIfDiskStalled } from './election/disk-stall.js';
-import { countOwnVoteIfDurable, handleElectionTimeout } from './election/election.js';
+import { awaitOtherVotes, countOwnVoteIfDurable, handleElectionTimeout } from './election/election.js';
 import { resetElectionTimer } from './election/election-timer.js';
 import type { Effect } from './effects.js';
 import type { LogIndex, PersistId } from './ids.js';
@@ -117,6 +117,8 @@ export class RaftNode {
         return handlePropose(state, input.proposals);
       case 'persisted':
         return this.persisted(input.persistId);
+      case 'storeChecked':
+        return state.durability.noteOtherWrite(input.durationMs, state.nowMs);
       case 'applied':
         return this.applied(input.index);
       case 'read':
@@ -170,7 +172,9 @@ export class RaftNode {
 
   private persisted(persistId: PersistId): void {
     const { state } = this;
+    const { hardStateWrite } = state.durability;
     state.durability.completed(persistId, state.nowMs);
+    if (hardStateWrite !== state.durability.hardStateWrite) awaitOtherVotes(state);
     handOutCommitted(state);
     countOwnVoteIfDurable(state);
     const { leader } = state;

@@ -63,11 +63,13 @@ export type RaftState = {
   /** The node was removed from the cluster. It takes no part in Raft until the driver stops it. */
   isRemoved: boolean;
 
+  /** Volatile state on pre-candidates: the nodes that granted a pre-vote in this attempt (FAILURE-MODES 4, 5). */
+  readonly preVotesGranted: Set<NodeId>;
   /**
-   * Volatile state on candidates and pre-candidates: the nodes that granted a vote in this election (FAILURE-MODES 4,
-   * 5).
+   * The votes for this node in the current term; null unless it has campaigned in it and knows no winner. They outlive
+   * the election timeout: a pre-vote changes neither term nor log, so to the paper the node is still a candidate.
    */
-  readonly votesGranted: Set<NodeId>;
+  votesGranted: Set<NodeId> | null;
 
   /** Volatile state on leaders, reinitialised after election; null on all others. */
   leader: LeaderState | null;
@@ -79,8 +81,8 @@ export type RaftState = {
    */
   wantsCommitNotices: boolean;
 
-  /** Local reads forwarded to the leader and not yet answered, with their deadlines. Oldest first. */
-  readonly forwardedReads: Map<ReadId, number>;
+  /** Local reads forwarded to the leader and not yet answered, in the order of their deadlines. */
+  readonly forwardedReads: Map<ReadId, { readonly deadlineMs: number; readonly sentCount: number }>;
 
   // Time, as of the current step.
   nowMs: number;
@@ -91,6 +93,8 @@ export type RaftState = {
   fastElectionsLeft: number;
   /** When this node last yielded to another candidate, by voting for it or by abandoning its own pre-vote. */
   yieldedAtMs: number;
+  /** Until then, or until it knows the winner, a node that has voted supports no further election. */
+  votesDueMs: number;
   /** The earliest time at which this node may step down again because of a stalled disk (FAILURE-MODES 30). */
   nextStallStepDownMs: number;
   /**
@@ -183,7 +187,8 @@ export function createRaftState(config: RaftConfig, durable: DurableRaftState, n
     role: 'follower',
     leaderId: null,
     isRemoved: false,
-    votesGranted: new Set(),
+    preVotesGranted: new Set(),
+    votesGranted: null,
     leader: null,
     wantsCommitNotices: true,
     forwardedReads: new Map(),
@@ -192,6 +197,7 @@ export function createRaftState(config: RaftConfig, durable: DurableRaftState, n
     leaderHeardAtMs: -Infinity,
     fastElectionsLeft: 0,
     yieldedAtMs: -Infinity,
+    votesDueMs: -Infinity,
     nextStallStepDownMs: -Infinity,
     catchUpInterruptedAtMs: -Infinity,
     random: seededRandom(config.seed, config.nodeId),

@@ -28,8 +28,10 @@ export type RaftStatus = {
   readonly membership: Membership;
   /** The target of the leadership transfer in progress. */
   readonly transferTarget: NodeId | null;
-  /** Writes are pending, and none has completed for `RaftConfig.diskStallTimeoutMs`. */
+  /** Writes are pending, and none has completed for `RaftConfig.diskStallTimeoutMs`, or longer for a large one. */
   readonly isDiskStalled: boolean;
+  /** How long the latest write took here or, on a leader, at its slowest peer. At most `diskStallTimeoutMs`. */
+  readonly writeDelayMs: number;
   /** Empty unless this node leads. */
   readonly progress: readonly PeerProgress[];
 };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { logIndex, readId, term, type NodeId } from './ids.js';
 import type { RaftMessage } from './messages.js';
-import { ASK_REST_AFTER_MS, MAX_PENDING_READS } from './reads.js';
+import { ASK_REST_AFTER_MS, MAX_PENDING_READS, MAX_READ_REQUESTS } from './reads.js';
 import { LoneNode } from './test-support/lone-node.js';
 import { change, settledLeader } from './test-support/settled-leader.js';
 import {
@@ -277,14 +277,15 @@ describe('ReadIndex at a follower', () => {
     expect(readOutcomes(lost)).toEqual([failed(2)]);
   });
 
-  it('fails after an election timeout without an answer, though the leader still sends heartbeats', () => {
+  it('asks again after each election timeout, and fails in the end though the leader still sends heartbeats', () => {
     const node = follower();
     node.read(1);
-    node.nowMs += ELECTION_TIMEOUT_MS / 2;
-    node.receive(N2, appendRequest({ term: 1 }));
-    node.read(2);
-    expect(node.nextDeadlineMs).toBe(ELECTION_TIMEOUT_MS);
-    node.timeout();
+    for (let half = 0; half < 2 * MAX_READ_REQUESTS; half += 1) {
+      expect(node.outcomes).toEqual([]);
+      node.receive(N2, appendRequest({ term: 1 }));
+      node.advance(ELECTION_TIMEOUT_MS / 2);
+    }
+    expect(node.takeSentTo(N2).filter(({ type }) => type === 'readIndexRequest')).toHaveLength(MAX_READ_REQUESTS);
     expect(node.outcomes).toEqual([failed(1)]);
     expect(node.status.leaderId).toBe(N2);
   });

@@ -26,6 +26,9 @@ export const ASK_REST_AFTER_MS = 5;
 /** Reads that may wait at one node; more fail at once. */
 export const MAX_PENDING_READS = 10_000;
 
+/** Requests for one forwarded read, an election timeout apart, before it fails. */
+export const MAX_READ_REQUESTS = 8;
+
 type ClaimConfirmed = Extract<Input, { readonly type: 'claimConfirmed' }>;
 type ReadIndexRequest = Extract<RaftMessage, { readonly type: 'readIndexRequest' }>;
 type ReadIndexResponse = Extract<RaftMessage, { readonly type: 'readIndexResponse' }>;
@@ -41,9 +44,7 @@ export function handleRead(state: RaftState, readId: ReadId, mayOverlap: boolean
   } else if (state.leaderId === null || state.forwardedReads.size >= MAX_PENDING_READS) {
     state.output.add({ type: 'failRead', readId });
   } else {
-    state.forwardedReads.set(readId, state.nowMs + state.config.electionTimeoutMs);
-    const request = { type: 'readIndexRequest', term: state.currentTerm, readId } as const;
-    state.output.send(state.leaderId, request, state.durability.hardStateWrite);
+    forward(state, state.leaderId, readId, 1);
   }
 }
 
@@ -139,19 +140,29 @@ export function failForwardedReads(state: RaftState): void {
   state.forwardedReads.clear();
 }
 
-/** Fails forwarded reads that timed out: a message was lost, or the leader cannot reach a quorum. */
+/**
+ * Asks again for forwarded reads that are overdue, in case a message was lost. The id stays, so that a response that is
+ * only slow still counts: every request with that id was sent after the read began.
+ */
 export function expireForwardedReads(state: RaftState): void {
-  for (const [readId, deadlineMs] of state.forwardedReads) {
+  for (const [readId, { deadlineMs, sentCount }] of state.forwardedReads) {
     if (deadlineMs > state.nowMs) return;
     state.forwardedReads.delete(readId);
-    state.output.add({ type: 'failRead', readId });
+    if (state.leaderId !== null && sentCount < MAX_READ_REQUESTS) forward(state, state.leaderId, readId, sentCount + 1);
+    else state.output.add({ type: 'failRead', readId });
   }
 }
 
 /** The deadline of the oldest forwarded read; Infinity if there is none. */
 export function forwardedReadsDeadlineMs(state: RaftState): number {
-  for (const deadlineMs of state.forwardedReads.values()) return deadlineMs;
+  for (const { deadlineMs } of state.forwardedReads.values()) return deadlineMs;
   return Infinity;
+}
+
+function forward(state: RaftState, leaderId: NodeId, readId: ReadId, sentCount: number): void {
+  state.forwardedReads.set(readId, { deadlineMs: state.nowMs + state.config.electionTimeoutMs, sentCount });
+  const request = { type: 'readIndexRequest', term: state.currentTerm, readId } as const;
+  state.output.send(leaderId, request, state.durability.hardStateWrite);
 }
 
 function isQuorumByItself({ log, config }: RaftState): boolean {

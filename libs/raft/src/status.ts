@@ -1,4 +1,4 @@
-import { isDiskStalled } from './election/disk-stall.js';
+import { isDiskStalled, writeDelayMs } from './election/disk-stall.js';
 import { logIndex } from './ids.js';
 import type { Progress } from './replication/progress.js';
 import type { PeerProgress, RaftStatus } from './raft-status.js';
@@ -20,6 +20,7 @@ export function statusOf(state: RaftState): RaftStatus {
     membership: log.membership,
     transferTarget: leader?.transfer?.to ?? null,
     isDiskStalled: isDiskStalled(state),
+    writeDelayMs: writeDelayMs(state),
     progress: leader === null ? [] : Array.from(leader.progress.values(), (progress) => statusOfPeer(state, progress)),
   };
 }

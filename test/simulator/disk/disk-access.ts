@@ -9,6 +9,8 @@ import type { CheckpointWrite, DiskImage, DiskWrite } from './disk-image.js';
 export type DiskHealth = {
   /** Returns the duration of one read or write. */
   latencyMs: () => number;
+  /** The bandwidth for log entries. Unlimited by default. */
+  bytesPerMs?: number;
   /** No call completes before this time. */
   stalledUntilMs: number;
   /** Every write fails without effect until this time. */
@@ -104,7 +106,7 @@ export class DiskAccess {
   }
 
   /** Applies `run` after the disk's latency. @throws LogStoreError, whose code says whether it may have been applied */
-  write(kind: WriteKind, run: () => Promise<void>): Promise<void> {
+  write(kind: WriteKind, run: () => Promise<void>, byteCount: number = 0): Promise<void> {
     return new Promise((resolve, reject) => {
       if (!this.process.portCalled() || this.isClosed) return;
       if (!this.isAlone(kind)) return reject(new InvariantViolation(`${kind} while another write is under way`));
@@ -117,7 +119,7 @@ export class DiskAccess {
           () => this.process.run(resolve),
           (error: unknown) => this.process.run(() => reject(error)),
         );
-      });
+      }, byteCount);
     });
   }
 
@@ -167,7 +169,7 @@ export class DiskAccess {
   }
 
   /** A stall delays calls that are already in flight as well as new ones. */
-  private afterLatency(callback: () => void): void {
+  private afterLatency(callback: () => void, byteCount: number = 0): void {
     const { queue } = this.world;
     const finish = (): void => {
       const stalledUntilMs = Math.max(this.disk.health.stalledUntilMs, this.cutUntilMs);
@@ -175,6 +177,7 @@ export class DiskAccess {
       if (queue.nowMs < stalledUntilMs) queue.schedule(Math.min(stalledUntilMs, queue.nowMs + STALL_POLL_MS), finish);
       else callback();
     };
-    queue.schedule(queue.nowMs + this.disk.health.latencyMs() + (this.shared?.delayMs() ?? 0), finish);
+    const sentAtMs = queue.nowMs + byteCount / (this.disk.health.bytesPerMs ?? Infinity);
+    queue.schedule(sentAtMs + this.disk.health.latencyMs() + (this.shared?.delayMs() ?? 0), finish);
   }
 }

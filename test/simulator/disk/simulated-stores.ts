@@ -55,12 +55,14 @@ function faultyLog(access: DiskAccess, store: MemoryLogStore): LogStore {
       }),
     persist: (asked) => {
       const batch = { ...asked, entries: asked.entries.slice() };
-      return access.write('persist', () => {
+      const byteCount = batch.entries.reduce((sum, entry) => sum + ('data' in entry ? entry.data.length : 0), 0);
+      const write = (): Promise<void> => {
         const before = image.beforeWrite();
         const written = store.persist(batch);
         if (!access.isFenced) access.world.onWritten(image.afterWrite(before, batch));
         return written;
-      });
+      };
+      return access.write('persist', write, byteCount);
     },
     // The store inside stays open for the calls that are in flight.
     close: async () => access.close(),

@@ -20,7 +20,7 @@ export class Cluster {
   private clientCount = 0;
 
   constructor(seed: number, nodeCount: number) {
-    const timing = { electionTimeoutMs: 600, heartbeatIntervalMs: 150 };
+    const timing = { electionTimeoutMs: 600, heartbeatIntervalMs: 150, diskStallTimeoutMs: 3_000 };
     const plan = { ...planFor({ seed, profile: 'calm' }), ...timing, nodeCount, checkpoints: CHECKPOINTS };
     const world = new World(plan);
     const random = new Random(seed, 'clients');

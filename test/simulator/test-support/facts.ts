@@ -131,6 +131,7 @@ export function statusOf(node: NodeId, changes: Partial<ReplicaStatus>): Replica
     storeTrouble: null,
     isRestoring: false,
     isDiskStalled: false,
+    writeDelayMs: 0,
     ...changes,
   };
 }

@@ -61,7 +61,7 @@ export function nodeSettings(plan: SimulationPlan, ids: readonly NodeId[]): Node
       heartbeatIntervalMs: plan.heartbeatIntervalMs,
       electionTimeoutMs: plan.electionTimeoutMs,
       trailingEntries: plan.checkpoints.trailingEntries,
-      diskStallTimeoutMs: 2 * plan.electionTimeoutMs,
+      diskStallTimeoutMs: plan.diskStallTimeoutMs ?? 2 * plan.electionTimeoutMs,
       ...limits,
     },
     bootstrapToken: hasAuthentication(plan) ? BOOTSTRAP_TOKEN : '',

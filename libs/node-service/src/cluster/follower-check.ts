@@ -6,6 +6,8 @@ const TICK_MS = 500;
 const MIN_PATIENCE_MS = 2_000;
 /** How many election timeouts a follower may fail to catch up. A dead leader is replaced within that time. */
 const PATIENCE_ELECTION_TIMEOUTS = 3;
+/** On a store that is slow but works, a barrier waits for the write in flight and for the next. */
+const PATIENCE_WRITES = 2;
 
 export const BEHIND = 'this node cannot keep up with the leader; check its CPU, disk, database and peer connections';
 
@@ -61,7 +63,8 @@ export class FollowerCheck {
   private tick(): void {
     const { replica, electionTimeoutMs } = this.parts;
     const follows = this.follows();
-    if (this.waitedMs >= Math.max(MIN_PATIENCE_MS, PATIENCE_ELECTION_TIMEOUTS * electionTimeoutMs) && follows)
+    const writesMs = PATIENCE_WRITES * replica.status().writeDelayMs;
+    if (this.waitedMs >= Math.max(MIN_PATIENCE_MS, PATIENCE_ELECTION_TIMEOUTS * electionTimeoutMs, writesMs) && follows)
       this.set(true);
     if (follows) this.waitedMs += TICK_MS;
     if (this.isWaiting || (this.waitedMs === 0 && !this.isBehind)) return;

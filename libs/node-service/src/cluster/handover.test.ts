@@ -22,6 +22,7 @@ function leader(connectedPeers: readonly NodeId[], role: ReplicaStatus['role'] =
       ({
         nodeId: N1,
         role,
+        writeDelayMs: 0,
         connectedPeers: state.connectedPeers,
         membership: { voters: [N1, N2, N3], votersOutgoing: [], learners: [] },
       }) as unknown as ReplicaStatus, // Only the members that the code under test reads.

@@ -1,4 +1,4 @@
-import type { Membership, NodeId } from '@latchkey/raft';
+import { transferWaitMs, type Membership, type NodeId } from '@latchkey/raft';
 import type { Replica, ReplicaStatus } from '@latchkey/replica';
 
 /** Time for the result to arrive, after the election timeout at which Raft itself gives up a transfer. */
@@ -25,7 +25,8 @@ export type HandoverResult = { readonly leaderId: NodeId } | { readonly notHande
 export async function handOver(parts: HandoverParts): Promise<HandoverResult | null> {
   const { replica, electionTimeoutMs, onPeerChanged, setTimer } = parts;
   if (replica.status().role !== 'leader') return null;
-  const limitMs = Math.min(electionTimeoutMs + HANDOVER_MARGIN_MS, MAX_HANDOVER_MS);
+  const waitMs = Math.ceil(transferWaitMs(electionTimeoutMs, replica.status().writeDelayMs));
+  const limitMs = Math.min(waitMs + HANDOVER_MARGIN_MS, MAX_HANDOVER_MS);
   return new Promise((resolve) => {
     const end = (result: HandoverResult): void => {
       timer.cancel();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { term, type NodeId } from '../ids.js';
+import { logIndex, term, type NodeId } from '../ids.js';
 import { LoneNode } from '../test-support/lone-node.js';
 import {
   appendAccepted,
@@ -30,17 +30,17 @@ function leaderOf(voters: readonly NodeId[] = THREE_NODES): LoneNode {
   return node;
 }
 
-/** Time passes, and N2 goes on answering: nothing but the disk is wrong. */
-function passTime(node: LoneNode, durationMs: number): void {
+/** Time passes, and the peers go on answering. By default they store everything, so nothing but the disk is wrong. */
+function passTime(node: LoneNode, durationMs: number, storedIndex: number = node.status.lastLogIndex): void {
   const untilMs = node.nowMs + durationMs;
   while (node.nowMs < untilMs) {
     node.advance(Math.min(HEARTBEAT_INTERVAL_MS, untilMs - node.nowMs));
-    if (node.status.role === 'leader') node.receive(N2, appendAccepted(node.status.currentTerm, 1));
+    for (const peer of [N2, N3]) node.receive(peer, appendAccepted(node.status.currentTerm, storedIndex));
   }
 }
 
 describe('a leader whose own write does not end (FAILURE-MODES 30)', () => {
-  it('gives way after the timeout, whatever its peers answer', () => {
+  it('gives way after the timeout, if its peers have stored the entry', () => {
     const node = leaderOf();
     node.propose(new Uint8Array(1));
     passTime(node, STALL_TIMEOUT_MS - 1);
@@ -54,6 +54,7 @@ describe('a leader whose own write does not end (FAILURE-MODES 30)', () => {
   it('is asked to look at that very moment, also when nothing else is due then', () => {
     const node = leaderOf();
     node.propose(new Uint8Array(1));
+    for (const peer of [N2, N3]) node.receive(peer, appendAccepted(1, 2));
     node.nowMs = STALL_TIMEOUT_MS + node.nowMs - 1;
     node.receive(N2, appendAccepted(1, 1));
     node.step({ type: 'tick' });
@@ -82,6 +83,15 @@ describe('a leader whose own write does not end (FAILURE-MODES 30)', () => {
     expect(node.status).toMatchObject({ role: 'leader', isDiskStalled: false });
     passTime(node, 1);
     expect(node.status).toMatchObject({ role: 'follower', isDiskStalled: true });
+  });
+
+  it('stays for five timeouts if its peers do no better', () => {
+    const node = leaderOf();
+    node.propose(new Uint8Array(1));
+    passTime(node, 5 * STALL_TIMEOUT_MS - 1, 1);
+    expect(node.status.role).toBe('leader');
+    passTime(node, 2, 1);
+    expect(node.status.role).toBe('follower');
   });
 
   it('stays when it has no write under way', () => {
@@ -117,14 +127,14 @@ describe('a leader whose own write does not end (FAILURE-MODES 30)', () => {
 });
 
 describe('a node whose write does not end', () => {
-  /** A follower that was given an entry longer ago than a write may take. */
+  /** A follower that was given an entry longer ago than a write may take. The others have committed it. */
   function stalledFollower(): LoneNode {
     const node = new LoneNode({ hardState: hardState(1), config: { diskStallTimeoutMs: STALL_TIMEOUT_MS } });
     node.autoPersist = false;
     node.receive(N2, appendRequest({ term: 1, entries: [commandEntry(1, 1)] }));
     for (let beat = 0; beat * HEARTBEAT_INTERVAL_MS < STALL_TIMEOUT_MS; beat += 1) {
       node.nowMs += HEARTBEAT_INTERVAL_MS;
-      node.receive(N2, appendRequest({ term: 1, prevLogIndex: 1, prevLogTerm: 1 }));
+      node.receive(N2, appendRequest({ term: 1, prevLogIndex: 1, prevLogTerm: 1, leaderCommit: 1 }));
     }
     node.takeSent();
     return node;
@@ -207,4 +217,51 @@ it('elects a sole voter whose vote takes several election timeouts to write', ()
   for (let count = 0; count < 4; count += 1) node.timeout();
   node.completeWrites(1);
   expect(node.status).toMatchObject({ role: 'leader', currentTerm: 1 });
+});
+
+describe('a vote that comes after the election has timed out', () => {
+  function timedOut(): LoneNode {
+    const node = new LoneNode();
+    node.timeout();
+    node.receive(N2, preVoteResponse(0, 1, true));
+    node.timeout();
+    expect(node.status).toMatchObject({ role: 'preCandidate', currentTerm: 1 });
+    return node;
+  }
+
+  it('elects the candidate', () => {
+    const node = timedOut();
+    node.receive(N2, voteResponse(1, true));
+    expect(node.status).toMatchObject({ role: 'leader', currentTerm: 1 });
+  });
+
+  it('does not elect it a second time in that term', () => {
+    const node = timedOut();
+    node.receive(N2, voteResponse(1, true));
+    node.advance(ELECTION_TIMEOUT_MS + 1);
+    node.receive(N3, voteResponse(1, true));
+    expect(node.status).toMatchObject({ role: 'follower', currentTerm: 1 });
+  });
+
+  it('does not add to the votes of an earlier term', () => {
+    const node = timedOut();
+    node.receive(N2, voteResponse(2, true));
+    expect(node.status).toMatchObject({ role: 'follower', currentTerm: 2 });
+  });
+});
+
+it('supports no further election while it writes its vote, and while others may be writing theirs', () => {
+  const node = new LoneNode();
+  const log = { lastLogIndex: logIndex(0), lastLogTerm: term(0) };
+  const ask = (): unknown => node.receive(N3, { type: 'preVoteRequest', term: term(2), ...log });
+  node.autoPersist = false;
+  node.receive(N2, { type: 'voteRequest', term: term(1), ...log, leadershipTransfer: false });
+  ask();
+  node.nowMs += ELECTION_TIMEOUT_MS;
+  node.completeWrites();
+  node.advance(2 * ELECTION_TIMEOUT_MS - 1);
+  ask();
+  node.nowMs += 1;
+  ask();
+  expect(node.takeSentTo(N3)).toMatchObject([false, false, true].map((voteGranted) => ({ voteGranted })));
 });

@@ -1,6 +1,6 @@
 import { sendNewEntriesToAll } from '../replication/append-sender.js';
 import { hasApplyBacklog } from './apply-backlog.js';
-import { isDiskStalled } from './disk-stall.js';
+import { isDiskStalled, writeDelayMs } from './disk-stall.js';
 import { hasLiveLeader, resetElectionTimer, resetElectionTimerForAttempt, yieldElection } from './election-timer.js';
 import { logIndex, term, type NodeId } from '../ids.js';
 import type { LogEntry } from '../log/log-entry.js';
@@ -14,10 +14,16 @@ type VoteResponse = Extract<RaftMessage, { readonly type: 'voteResponse' }>;
 type PreVoteRequest = Extract<RaftMessage, { readonly type: 'preVoteRequest' }>;
 type PreVoteResponse = Extract<RaftMessage, { readonly type: 'preVoteResponse' }>;
 
+/** Another voter may have to finish a write before it can write its vote. */
+const WRITES_PER_VOTE = 2;
+
 /** No leader was heard for an election timeout, or the last election had no winner (Raft §5.2). */
 export function handleElectionTimeout(state: RaftState): void {
-  // A new term would need a new write, so a store that is slower than the timeout would never elect its only voter.
-  if (awaitsOnlyOwnVote(state)) return resetElectionTimer(state);
+  // A new term would need a new write, so stores that are slower than the timeout would never elect a leader.
+  if (isVoteInFlight(state)) {
+    forgetLeader(state);
+    return resetElectionTimerForAttempt(state);
+  }
   const canCampaign = mayCampaign(state);
   if (canCampaign && !isDiskStalled(state) && !hasApplyBacklog(state)) {
     startPreVote(state);
@@ -39,7 +45,12 @@ export function handleElectionTimeout(state: RaftState): void {
  * the greater id withdraws.
  */
 export function handlePreVoteRequest(state: RaftState, from: NodeId, request: PreVoteRequest): void {
-  const voteGranted = !hasLiveLeader(state) && request.term > state.currentTerm && isCandidateUpToDate(state, request);
+  // A new term would depose the leader that the votes in flight are about to elect.
+  const voteGranted =
+    !isVoteInFlight(state) &&
+    !hasLiveLeader(state) &&
+    request.term > state.currentTerm &&
+    isCandidateUpToDate(state, request);
   const response = {
     type: 'preVoteResponse',
     term: state.currentTerm,
@@ -58,8 +69,8 @@ export function handlePreVoteRequest(state: RaftState, from: NodeId, request: Pr
 export function handlePreVoteResponse(state: RaftState, from: NodeId, response: PreVoteResponse): void {
   if (state.role !== 'preCandidate' || response.requestTerm !== state.currentTerm + 1) return;
   if (!response.voteGranted) return;
-  state.votesGranted.add(from);
-  if (hasWon(state)) startElection(state, { leadershipTransfer: false });
+  state.preVotesGranted.add(from);
+  if (hasWon(state, state.preVotesGranted)) startElection(state, { leadershipTransfer: false });
 }
 
 /** Whether a vote request is to be ignored, its term included, because a live leader is known (Raft thesis §4.2.3). */
@@ -105,19 +116,26 @@ function isCandidateUpToDate({ log, heardCommitIndex }: RaftState, candidate: Vo
   return candidate.lastLogIndex >= heardCommitIndex && log.isNoNewerThan(candidate);
 }
 
+/** A vote counts even after the election has timed out, because the voter's store may be slow. */
 export function handleVoteResponse(state: RaftState, from: NodeId, response: VoteResponse): void {
-  if (state.role !== 'candidate' || response.term !== state.currentTerm || !response.voteGranted) return;
+  if (state.votesGranted === null || response.term !== state.currentTerm || !response.voteGranted) return;
   state.votesGranted.add(from);
-  if (hasWon(state)) startLeading(state);
+  if (hasWon(state, state.votesGranted)) startLeading(state);
+}
+
+/** This node's term and vote have become durable. If it has voted, the other voters get as much time to do so. */
+export function awaitOtherVotes(state: RaftState): void {
+  if (state.votedFor === null || state.leaderId !== null) return;
+  state.votesDueMs = state.nowMs + WRITES_PER_VOTE * writeDelayMs(state);
 }
 
 /** A candidate's vote for itself counts once it is on its own disk (FAILURE-MODES 2, 6). */
 export function countOwnVoteIfDurable(state: RaftState): void {
   const { nodeId } = state.config;
-  if (state.role !== 'candidate' || state.votesGranted.has(nodeId)) return;
+  if (state.votesGranted === null || state.votesGranted.has(nodeId)) return;
   if (state.durability.hardStateWrite !== null) return;
   state.votesGranted.add(nodeId);
-  if (hasWon(state)) startLeading(state);
+  if (hasWon(state, state.votesGranted)) startLeading(state);
 }
 
 /**
@@ -138,9 +156,9 @@ function mayCampaign({ log, commitIndex, heardCommitIndex, config }: RaftState):
   return false;
 }
 
-function awaitsOnlyOwnVote({ role, durability, log, config }: RaftState): boolean {
-  const isWritingVote = role === 'candidate' && durability.hardStateWrite !== null;
-  return isWritingVote && hasQuorum(log.membership, (voter) => voter === config.nodeId);
+/** Whether the election of this term may only be waiting for stores: this node's, or others that are as slow. */
+function isVoteInFlight({ durability, nowMs, votesDueMs }: RaftState): boolean {
+  return durability.hardStateWrite !== null || nowMs < votesDueMs;
 }
 
 function startPreVote(state: RaftState): void {
@@ -148,7 +166,7 @@ function startPreVote(state: RaftState): void {
   resetElectionTimerForAttempt(state);
   if (state.fastElectionsLeft > 0) state.fastElectionsLeft -= 1;
   sendToOtherVoters(state, preVoteRequest(state));
-  if (hasWon(state)) startElection(state, { leadershipTransfer: false });
+  if (hasWon(state, state.preVotesGranted)) startElection(state, { leadershipTransfer: false });
 }
 
 function preVoteRequest({ currentTerm, log }: RaftState): PreVoteRequest {
@@ -192,8 +210,8 @@ function startLeading(state: RaftState): void {
   sendNewEntriesToAll(state, leader);
 }
 
-function hasWon(state: RaftState): boolean {
-  return !isDiskStalled(state) && hasQuorum(state.log.membership, (voter) => state.votesGranted.has(voter));
+function hasWon(state: RaftState, granted: ReadonlySet<NodeId>): boolean {
+  return !isDiskStalled(state) && hasQuorum(state.log.membership, (voter) => granted.has(voter));
 }
 
 function sendToOtherVoters(state: RaftState, request: PreVoteRequest | VoteRequest): void {

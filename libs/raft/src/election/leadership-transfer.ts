@@ -1,6 +1,6 @@
 import { sendEmptyAppend } from '../replication/append-sender.js';
 import { hasApplyBacklog } from './apply-backlog.js';
-import { isDiskStalled } from './disk-stall.js';
+import { isDiskStalled, writeDelayMs } from './disk-stall.js';
 import { startElection } from './election.js';
 import type { TransferFailure } from '../effects.js';
 import type { NodeId } from '../ids.js';
@@ -19,9 +19,17 @@ import { becomeFollower, becomeRemoved } from './roles.js';
 
 type TimeoutNow = Extract<RaftMessage, { readonly type: 'timeoutNow' }>;
 
+/** The target writes the last entries and then its vote, and each write may wait behind another. */
+const WRITES_PER_TRANSFER_STEP = 4;
+
+/** Extends a wait for a step of a transfer if writes are slow; see `RaftStatus.writeDelayMs`. */
+export function transferWaitMs(usualMs: number, delayMs: number): number {
+  return Math.max(usualMs, WRITES_PER_TRANSFER_STEP * delayMs);
+}
+
 /** @param to null for any voter, beginning with the most up-to-date one */
 export function handleTransferLeadership(state: RaftState, to: NodeId | null): void {
-  const { leader, nowMs, config, log } = state;
+  const { leader, config, log } = state;
   if (leader === null) return fail(state, 'notLeader');
   if (leader.transfer !== null) return fail(state, 'alreadyTransferring');
   // The pending change might demote or remove the target, or this leader.
@@ -29,8 +37,11 @@ export function handleTransferLeadership(state: RaftState, to: NodeId | null): v
   const target = to ?? mostUpToDateVoter(state, leader)?.peer ?? null;
   if (target === null || target === config.nodeId) return fail(state, 'noTarget');
   if (!log.membership.voters.includes(target)) return fail(state, 'notVoter');
-  const retargetAtMs = to === null ? nowMs + config.heartbeatIntervalMs : Infinity;
-  leader.transfer = { to: target, deadlineMs: nowMs + config.electionTimeoutMs, retargetAtMs };
+  const retargetAtMs = to === null ? dueMs(state, config.heartbeatIntervalMs) : Infinity;
+  // A second target gets its time too.
+  const deadlineMs =
+    state.nowMs + transferWaitMs(config.electionTimeoutMs, (to === null ? 2 : 1) * writeDelayMs(state));
+  leader.transfer = { to: target, deadlineMs, retargetAtMs };
   const progress = leader.progress.get(target);
   if (progress !== undefined) continueTransfer(state, leader, progress);
 }
@@ -58,7 +69,11 @@ export function retargetTransfer(state: RaftState, leader: LeaderState): void {
   const next = [...voters.slice(at + 1), ...voters.slice(0, at)]
     .flatMap((voter) => leader.progress.get(voter) ?? [])
     .find((progress) => isRecentlyActive(state, progress) && progress.matchIndex === log.lastIndex);
-  leader.transfer = { ...transfer, to: next?.peer ?? transfer.to, retargetAtMs: nowMs + config.heartbeatIntervalMs };
+  leader.transfer = {
+    ...transfer,
+    to: next?.peer ?? transfer.to,
+    retargetAtMs: dueMs(state, config.heartbeatIntervalMs),
+  };
   if (next !== undefined) continueTransfer(state, leader, next);
 }
 
@@ -91,7 +106,7 @@ export function handleTimeoutNow(state: RaftState, from: NodeId, message: Timeou
 export function resign(state: RaftState, leader: LeaderState): void {
   const successor = mostUpToDateVoter(state, leader);
   if (successor === null) return stepDown(state, leader);
-  const deadlineMs = state.nowMs + state.config.electionTimeoutMs;
+  const deadlineMs = dueMs(state, state.config.electionTimeoutMs);
   leader.transfer = { to: successor.peer, deadlineMs, retargetAtMs: Infinity };
   continueTransfer(state, leader, successor);
 }
@@ -104,6 +119,10 @@ function stepDown(state: RaftState, leader: LeaderState): void {
   }
   becomeFollower(state, null);
   if (!isMember(state.log.membership, state.config.nodeId)) becomeRemoved(state);
+}
+
+function dueMs(state: RaftState, usualMs: number): number {
+  return state.nowMs + transferWaitMs(usualMs, writeDelayMs(state));
 }
 
 function hasVote({ log, config }: RaftState): boolean {

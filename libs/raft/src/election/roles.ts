@@ -16,6 +16,7 @@ import { failForwardedReads, failLeaderReads } from '../reads.js';
 export function adoptTerm(state: RaftState, newTerm: Term): void {
   invariant(newTerm > state.currentTerm, 'the term must increase');
   state.currentTerm = newTerm;
+  state.votesGranted = null;
   state.votedFor = null;
   state.durability.noteHardState();
   becomeFollower(state, null);
@@ -31,13 +32,14 @@ export function becomeFollower(state: RaftState, leaderId: NodeId | null): void 
 export function becomePreCandidate(state: RaftState): void {
   leaveRole(state, 'preCandidate');
   setLeader(state, null);
-  state.votesGranted.add(state.config.nodeId);
+  state.preVotesGranted.add(state.config.nodeId);
 }
 
 /** Increments the term and votes for itself (Raft §5.2). The vote counts when it is durable, not before. */
 export function becomeCandidate(state: RaftState): void {
   leaveRole(state, 'candidate');
   setLeader(state, null);
+  state.votesGranted = new Set();
   state.currentTerm = term(state.currentTerm + 1);
   state.votedFor = state.config.nodeId;
   state.durability.noteHardState();
@@ -45,7 +47,7 @@ export function becomeCandidate(state: RaftState): void {
 
 /** @param firstIndexOfTerm where the no-op of this leader will be */
 export function becomeLeader(state: RaftState, firstIndexOfTerm: LogIndex): LeaderState {
-  invariant(state.role === 'candidate', 'only a candidate can win an election');
+  invariant(state.votesGranted !== null, 'only a candidate can win an election');
   leaveRole(state, 'leader');
   setLeader(state, state.config.nodeId);
   state.fastElectionsLeft = 0;
@@ -75,6 +77,7 @@ export function newProgress({ config, log, nowMs }: RaftState, peer: NodeId, fir
 /** This node was removed from the cluster. It stays silent until the driver stops it. */
 export function becomeRemoved(state: RaftState): void {
   state.isRemoved = true;
+  state.votesGranted = null;
   becomeFollower(state, null);
   state.electionDeadlineMs = Infinity;
   state.output.add({ type: 'removed' });
@@ -87,7 +90,7 @@ export function forgetLeader(state: RaftState): void {
 
 function leaveRole(state: RaftState, next: Role): void {
   state.role = next;
-  state.votesGranted.clear();
+  state.preVotesGranted.clear();
   const { leader } = state;
   if (leader === null) return;
   state.leader = null;
@@ -99,6 +102,10 @@ function leaveRole(state: RaftState, next: Role): void {
 
 function setLeader(state: RaftState, leaderId: NodeId | null): void {
   if (state.leaderId === leaderId) return;
+  if (leaderId !== null) {
+    state.votesGranted = null;
+    state.votesDueMs = -Infinity;
+  }
   state.leaderId = leaderId;
   failForwardedReads(state);
 }

@@ -14,6 +14,10 @@ type SnapshotInstallation = { readonly snapshot: SnapshotMeta; readonly keepsTai
 type PendingPersist = {
   readonly persistId: PersistId;
   readonly isInstallation: boolean;
+  readonly sizeBytes: number;
+  readonly handedOutAtMs: number;
+  /** How long the other nodes took to commit its entries; Infinity until they have. */
+  committedAfterMs: number;
   /** When it was handed out, or when the write before it completed if that was later. */
   dueSinceMs: number;
   /** The last entry of this write that has not been truncated since; 0 if the write has no entries. */
@@ -27,7 +31,14 @@ type PendingPersist = {
  * each message names the write that it must wait for. A step has at most one write, which is its first effect.
  */
 export class Durability {
+  /** How long the store took for its latest write. */
+  lastWriteMs = 0;
+  /** The most entry bytes that the store can be writing now: all that were pending at `waitingSinceMs`. */
+  writingBytes = 0;
+  private pendingBytes = 0;
   private readonly pending: PendingPersist[] = [];
+  /** How many of the pending writes, from the oldest, are known to be committed. */
+  private committedCount = 0;
   private lastPersistId = persistId(0);
   /** The last write that includes a hard state, whether or not it has completed. */
   private lastHardStateId = persistId(0);
@@ -93,6 +104,25 @@ export class Durability {
     return this.pending[0]?.dueSinceMs ?? Infinity;
   }
 
+  /** How long the other nodes took to commit the oldest pending write without this one; Infinity if they have not. */
+  get othersTookMs(): number {
+    return this.pending[0]?.committedAfterMs ?? Infinity;
+  }
+
+  noteCommitted(index: LogIndex, nowMs: number): void {
+    for (let next; (next = this.pending[this.committedCount]) !== undefined && next.lastIndex <= index;) {
+      next.committedAfterMs = nowMs - next.handedOutAtMs;
+      this.committedCount += 1;
+    }
+  }
+
+  /** The store completed a write of the driver's own, behind which the pending ones had to wait. */
+  noteOtherWrite(durationMs: number, nowMs: number): void {
+    this.lastWriteMs = durationMs;
+    this.writingBytes = this.pendingBytes;
+    if (this.pending[0] !== undefined) this.pending[0].dueSinceMs = nowMs;
+  }
+
   /** Whether the oldest pending write installs a snapshot, which is slow even on a healthy disk. */
   get isInstalling(): boolean {
     return this.pending[0]?.isInstallation ?? false;
@@ -104,9 +134,15 @@ export class Durability {
     const effect = this.writeOf(hardState, log);
     this.lastPersistId = effect.persistId;
     if (this.hardStateChanged) this.lastHardStateId = effect.persistId;
+    const sizeBytes = this.appendedFrom === null ? 0 : log.sizeBytes(logIndex(this.appendedFrom - 1), log.lastIndex);
+    this.pendingBytes += sizeBytes;
+    if (this.pending.length === 0) this.writingBytes = sizeBytes;
     this.pending.push({
+      sizeBytes,
       persistId: effect.persistId,
       isInstallation: this.installation !== null,
+      handedOutAtMs: nowMs,
+      committedAfterMs: Infinity,
       dueSinceMs: nowMs,
       lastIndex: this.installation?.snapshot.index ?? (this.appendedFrom === null ? logIndex(0) : log.lastIndex),
     });
@@ -123,10 +159,14 @@ export class Durability {
    */
   completed(id: PersistId, nowMs: number): void {
     invariant(id <= this.lastPersistId, 'a write was reported durable that was never handed out');
+    if ((this.pending[0]?.persistId ?? Infinity) <= id) this.lastWriteMs = nowMs - this.waitingSinceMs;
     while (this.pending[0] !== undefined && this.pending[0].persistId <= id) {
-      const { lastIndex } = this.pending[0];
+      const { lastIndex, sizeBytes } = this.pending[0];
+      this.pendingBytes -= sizeBytes;
+      this.writingBytes = this.pendingBytes;
       if (lastIndex > this.durableIndex) this.durableIndex = lastIndex;
       this.pending.shift();
+      if (this.committedCount > 0) this.committedCount -= 1;
       const [next] = this.pending;
       if (next !== undefined) next.dueSinceMs = nowMs;
     }

@@ -1,9 +1,10 @@
 import { commitUpTo } from './commit.js';
-import { isDiskStalled } from '../election/disk-stall.js';
+import { diskGivenUpAtMs, isDiskStalled } from '../election/disk-stall.js';
 import { resetElectionTimer } from '../election/election-timer.js';
 import { logIndex, term, type LogIndex, type NodeId } from '../ids.js';
 import { invariant, InvariantViolation } from '../invariant.js';
 import type { LogEntry } from '../log/log-entry.js';
+import { hasQuorum } from '../membership/quorum.js';
 import type { RaftMessage } from '../messages.js';
 import type { RaftState } from '../raft-state.js';
 import { becomeFollower } from '../election/roles.js';
@@ -31,6 +32,7 @@ export function handleAppendRequest(state: RaftState, from: NodeId, request: App
   if (!isConsecutive(request)) return;
   followLeader(state, from);
   if (request.leaderCommit > state.heardCommitIndex) state.heardCommitIndex = request.leaderCommit;
+  state.durability.noteCommitted(request.leaderCommit, state.nowMs);
   if (!matches(state, request)) {
     if (!shouldWithholdResponse(state, request)) reject(state, from, request);
     return;
@@ -46,10 +48,13 @@ export function handleAppendRequest(state: RaftState, from: NodeId, request: App
 /**
  * Whether to leave a heartbeat unanswered because this node's disk is stalled; not in the paper. The node cannot help
  * commit anything, but its responses would count for CheckQuorum. They could keep a leader in place that reaches no
- * working majority, while the other nodes could form one (FAILURE-MODES 30).
+ * working majority, while the other nodes could form one (FAILURE-MODES 30). If they are too few for that, a node that
+ * is no slower than the rest keeps responding.
  */
 function shouldWithholdResponse(state: RaftState, { entries }: AppendRequest): boolean {
-  return entries.length === 0 && isDiskStalled(state) && !state.durability.isInstalling;
+  if (entries.length > 0 || !isDiskStalled(state) || state.durability.isInstalling) return false;
+  const isOther = (voter: NodeId): boolean => voter !== state.config.nodeId && voter !== state.leaderId;
+  return hasQuorum(state.log.membership, isOther) || state.nowMs >= diskGivenUpAtMs(state);
 }
 
 /**

@@ -21,6 +21,7 @@ export function advanceLeaderCommit(state: RaftState, leader: LeaderState): bool
   );
   if (replicatedIndex <= state.commitIndex || replicatedIndex < leader.firstIndexOfTerm) return false;
   commitUpTo(state, logIndex(replicatedIndex));
+  state.durability.noteCommitted(state.commitIndex, state.nowMs);
   return true;
 }
 

@@ -45,6 +45,10 @@ export class Progress {
    * Responses that echo an earlier round come from a store that the peer has replaced; see `handlePeerStoreReplaced`.
    */
   readonly firstValidRound: number;
+  /** How long the peer took to acknowledge the latest append that was timed. Only one is timed at a time. */
+  lastAppendMs = 0;
+  private timedIndex = Infinity;
+  private timedSinceMs = 0;
   private hasUnansweredProbe = false;
 
   constructor(
@@ -73,6 +77,10 @@ export class Progress {
       this.hasUnansweredProbe = true;
       return;
     }
+    if (this.timedIndex === Infinity) {
+      this.timedIndex = append.lastIndex;
+      this.timedSinceMs = this.sentAtMs;
+    }
     this.inFlight.add(append);
     this.nextIndex = logIndex(append.lastIndex + 1);
   }
@@ -81,6 +89,10 @@ export class Progress {
   accepted(matchIndex: LogIndex): boolean {
     const hasAdvanced = matchIndex > this.matchIndex;
     if (hasAdvanced) this.matchIndex = matchIndex;
+    if (matchIndex >= this.timedIndex) {
+      this.lastAppendMs = this.heardAtMs - this.timedSinceMs;
+      this.timedIndex = Infinity;
+    }
     if (this.state === 'probe') {
       this.state = 'replicate';
       this.hasUnansweredProbe = false;
@@ -130,6 +142,8 @@ export class Progress {
     this.snapshotBusyUntilMs = -Infinity;
     this.hasUnansweredProbe = false;
     this.inFlight.clear();
+    this.timedIndex = Infinity;
+    this.lastAppendMs = 0;
     // The messages that carried a higher commit index may have been lost too.
     if (this.commitIndexSent > this.matchIndex) this.commitIndexSent = this.matchIndex;
   }

@@ -262,6 +262,7 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
       // waiting to be added.
       membership: this.driver.parts.roster.membership ?? initialMembership,
       isDiskStalled: false,
+      writeDelayMs: 0,
       progress: [],
     };
   }

@@ -1,3 +1,4 @@
+import type { RaftStatus } from '@latchkey/raft';
 import { CLAIM_CHECK_INTERVAL_MS } from '../limits.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { LogStore, PersistBatch } from '../ports/log-store.js';
@@ -5,11 +6,16 @@ import type { PersistPipeline } from './persist-pipeline.js';
 
 export const EMPTY_BATCH: PersistBatch = { hardState: null, truncateFrom: null, entries: [] };
 
+/** An election ends within the time of this many writes after a node's latest one. */
+const WRITES_PER_ELECTION = 3;
+
 export type ClaimChecksOptions = {
   readonly logStore: LogStore;
   readonly halvesIdleChecks: boolean;
   readonly clock: Clock;
   readonly persists: PersistPipeline;
+  readonly status: () => Pick<RaftStatus, 'leaderId' | 'writeDelayMs'>;
+  readonly onIdleCheck: (durationMs: number) => void;
   readonly onFailed: (error: unknown) => void;
 };
 
@@ -17,6 +23,7 @@ export type ClaimChecksOptions = {
 export class ClaimChecks {
   private timer: Timer;
   private hasWritten = false;
+  private writtenAtMs = -Infinity;
   private isIdleCheckPending = false;
   private isClosed = false;
   private confirmingCount = 0;
@@ -34,6 +41,7 @@ export class ClaimChecks {
   /** A write succeeded, which also checked the claim. */
   written(): void {
     this.hasWritten = true;
+    this.writtenAtMs = this.options.clock.nowMs();
   }
 
   /** Checks the claim with a new call to the store. One that is in flight may have read it too early. */
@@ -66,21 +74,30 @@ export class ClaimChecks {
   private checkLater(): Timer {
     return this.options.clock.setTimer(CLAIM_CHECK_INTERVAL_MS, () => {
       this.timer = this.checkLater();
-      const { logStore, persists } = this.options;
-      // On a store that can be slow for long, a check behind each write would double the time of the next.
-      const isBeingChecked = this.isIdleCheckPending || (persists.isWriting && logStore.overlapsConfirmations === true);
+      const { clock, persists } = this.options;
+      // On a slow store, a check behind each write would double the time of the next.
+      const isBeingChecked = this.isIdleCheckPending || persists.isWriting;
       const isKnown = this.hasWritten || isBeingChecked;
       this.hasWritten = false;
-      if (isKnown) return;
+      if (isKnown || this.wouldDelayElection()) return;
+      const startedAtMs = clock.nowMs();
       this.isIdleCheckPending = true;
       this.hasWritten = this.options.halvesIdleChecks;
       this.queueEmptyWrite(() => {
         this.isIdleCheckPending = false;
+        this.writtenAtMs = clock.nowMs();
+        this.options.onIdleCheck(this.writtenAtMs - startedAtMs);
         // No turn follows this check, so nothing else would start what has queued behind it.
         this.options.persists.startNext();
       });
       this.options.persists.startNext();
     });
+  }
+
+  /** A vote would wait behind the check. A node without a leader confirms no read, so its check can wait instead. */
+  private wouldDelayElection(): boolean {
+    const { leaderId, writeDelayMs } = this.options.status();
+    return leaderId === null && this.options.clock.nowMs() < this.writtenAtMs + WRITES_PER_ELECTION * writeDelayMs;
   }
 
   private queueEmptyWrite(onDurable: () => void): void {

@@ -52,6 +52,9 @@ export class RaftRun {
       clock: options.clock,
       persists: this.persists,
       halvesIdleChecks: options.halvesIdleChecks,
+      status: () => this.core.status(),
+      // This input has no effects and only postpones deadlines, so it needs no turn.
+      onIdleCheck: (durationMs) => void this.core.step({ type: 'storeChecked', durationMs }, options.clock.nowMs()),
       onFailed: (error) => options.onPersistFailed(this, error),
     });
   }

@@ -1,4 +1,4 @@
-import type { NodeId, TransferFailure } from '@latchkey/raft';
+import { transferWaitMs, type NodeId, type TransferFailure } from '@latchkey/raft';
 import type { DriverCalls } from '../driver-calls.js';
 import type { LeaderView } from '../leader-view.js';
 import type { Clock } from '../ports/clock.js';
@@ -15,6 +15,7 @@ export type TransferRequestsOptions = {
 type Waiting = {
   /** When this node stepped down; Infinity until then. */
   lostAtMs: number;
+  readonly successorWaitMs: number;
   readonly resolve: (leader: NodeId) => void;
   readonly reject: (error: ReplicaError) => void;
 };
@@ -41,7 +42,9 @@ export class TransferRequests {
     if (view?.role !== 'leader') return Promise.reject(notLeader());
     if (this.waiting !== null) return Promise.reject(transferFailed(REASONS.alreadyTransferring));
     return new Promise((resolve, reject) => {
-      this.waiting = { lostAtMs: Infinity, resolve, reject };
+      const writeDelayMs = this.options.calls.runningStatus()?.writeDelayMs ?? 0;
+      const successorWaitMs = transferWaitMs(this.options.successorWaitMs, writeDelayMs);
+      this.waiting = { lostAtMs: Infinity, successorWaitMs, resolve, reject };
       this.options.calls.give({ type: 'transferLeadership', to });
     });
   }
@@ -61,7 +64,7 @@ export class TransferRequests {
   }
 
   nextDeadlineMs(): number {
-    return (this.waiting?.lostAtMs ?? Infinity) + this.options.successorWaitMs;
+    return this.waiting === null ? Infinity : this.waiting.lostAtMs + this.waiting.successorWaitMs;
   }
 
   expire(nowMs: number): void {

@@ -67,6 +67,7 @@ export class ScriptedCore implements RaftCore {
       membership: this.membership,
       progress: [],
       isDiskStalled: false,
+      writeDelayMs: 0,
     };
   }
 }
