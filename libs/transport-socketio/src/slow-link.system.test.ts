@@ -1,5 +1,7 @@
+import { Manager } from 'socket.io-client';
 import { expect, it, onTestFinished } from 'vitest';
 import { slowLinkTo, type SlowLink } from '../../../test/support/slow-link.js';
+import { peerPath } from './handshake/peer-handshake.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
 import { chunk, chunksOf, numbered, numbersOf, startNode } from './test-support/transport-harness.js';
 
@@ -30,4 +32,15 @@ it.each(['acceptor', 'dialler'] as const)('carries messages of the %s that outla
   await expect.poll(() => [numbersOf(receiver), chunksOf(receiver)]).toEqual([[1], [2]]);
   for (const { events, transfers } of [sender, receiver])
     expect([events.length, transfers]).toEqual([1, new Set(['main', 'bulk'])]);
+});
+
+it('announces the short ping timeout to a dialler of 0.7, which has no other check of its link', async () => {
+  const { transport } = await startNode('n1', { n2: 'none' }, { limits: { pingTimeoutMs: 2_000 } });
+  onTestFinished(() => transport.close());
+  const { engine } = new Manager(`http://127.0.0.1:${transport.address().port}`, {
+    path: peerPath,
+    transports: ['websocket'],
+    reconnection: false,
+  });
+  expect(await new Promise((resolve) => engine.once('handshake', resolve))).toMatchObject({ pingTimeout: 2_000 });
 });

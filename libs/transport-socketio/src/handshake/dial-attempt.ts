@@ -8,7 +8,7 @@ import { channelLimits } from '../links/peer-channel.js';
 import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import { maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { HandshakeIdentity, PeerHello } from './peer-handshake.js';
-import { createHello, peerPath, welcomedVersion } from './peer-handshake.js';
+import { createHello, peerPath, pulseParameter, welcomedVersion } from './peer-handshake.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import { dialOptions, explainDialError, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
@@ -148,6 +148,7 @@ function clientOptions(
   const { maxMessageBytes } = channelLimits(channel, limits);
   return {
     path: peerPath,
+    query: { [pulseParameter]: '1' },
     parser,
     auth,
     transports: [PeerWebSocket],

@@ -37,6 +37,8 @@ export function protocolVersionFor(clusterVersion: number): number {
 
 /** Where peers meet on the peer listener. */
 export const peerPath = '/latchkey-peer';
+/** The query parameter by which a dialler says that it runs `watchPulse`. Latchkey 0.7 neither sends nor reads it. */
+export const pulseParameter = 'pulse';
 
 /** Room for 128 bits, against guessing. */
 export const minSecretBytes = 16;

@@ -1,7 +1,7 @@
 import type { NodeId } from '@latchkey/raft';
 import { invariant } from '@latchkey/raft';
 import { acceptTls } from '@latchkey/tls';
-import type { Server as HttpServer } from 'node:http';
+import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { createServer } from 'node:http';
 import type { Socket as TcpSocket } from 'node:net';
 import type { Socket } from 'socket.io';
@@ -10,7 +10,7 @@ import type { PeerChannel } from '../links/peer-channel.js';
 import { maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import type { HandshakeIdentity, HelloVerdict } from './peer-handshake.js';
-import { checkHello, createChallenge, crossedAnswer, peerPath } from './peer-handshake.js';
+import { checkHello, createChallenge, crossedAnswer, peerPath, pulseParameter } from './peer-handshake.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import { refusalStatus, whyNotDialler, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
@@ -53,7 +53,7 @@ type Admission = Extract<HelloVerdict, { accepted: true }>;
 export class PeerListener {
   readonly #options: PeerListenerOptions;
   readonly #http: HttpServer;
-  readonly #io: Server;
+  readonly #ios: readonly Server[];
   readonly #tcpSockets = new Set<TcpSocket>();
   readonly #admissions = new WeakMap<Socket, Admission>();
   readonly #openedAtMs = new WeakMap<Socket['conn'], number>();
@@ -63,13 +63,16 @@ export class PeerListener {
     this.#http = createHardenedServer(options.limits);
     if (options.tls !== null) this.#acceptTls(options.tls);
     this.#http.on('connection', (tcp: TcpSocket) => this.#track(tcp));
-    this.#io = createPeerIo(this.#http, options.limits);
-    this.#io.engine.on('connection', (conn: Socket['conn']) => this.#openedAtMs.set(conn, performance.now()));
-    this.#io.use((socket, next) => this.#admit(socket, next));
-    this.#io.on('connection', (socket) => this.#onConnection(socket));
-    this.#io.engine.on('connection_error', (error: { readonly message: string }) =>
-      options.warn('request', `request refused by the peer listener: ${error.message}`, {}),
-    );
+    // Engine.IO announces one limit to all its clients, and a dialler of 0.7 has no other way to notice a dead link.
+    const { pingTimeoutMs } = options.limits;
+    const strict = this.#createIo(pingTimeoutMs);
+    const patient = this.#createIo(Math.max(pingTimeoutMs, ENGINE_PING_TIMEOUT_MS));
+    this.#ios = [strict, patient];
+    for (const event of ['request', 'upgrade'])
+      this.#http.on(event, (request: IncomingMessage, ...rest: unknown[]) => {
+        const watchesPulse = new URLSearchParams(request.url?.split('?')[1]).has(pulseParameter);
+        (watchesPulse ? patient : strict).httpServer.emit(event, request, ...rest);
+      });
   }
 
   /** @throws PeerListenError */
@@ -94,9 +97,24 @@ export class PeerListener {
 
   /** Stops listening and ends every socket that is still there. */
   async close(): Promise<void> {
-    const closed = this.#io.close();
+    const closed = Promise.all([
+      ...this.#ios.map((io) => io.close()),
+      new Promise((resolve) => this.#http.close(resolve)),
+    ]);
     for (const tcp of this.#tcpSockets) tcp.destroy();
     await closed;
+  }
+
+  #createIo(pingTimeoutMs: number): Server {
+    const { limits, warn } = this.#options;
+    const io = createPeerIo({ ...limits, pingTimeoutMs });
+    io.engine.on('connection', (conn: Socket['conn']) => this.#openedAtMs.set(conn, performance.now()));
+    io.use((socket, next) => this.#admit(socket, next));
+    io.on('connection', (socket) => this.#onConnection(socket));
+    io.engine.on('connection_error', (error: { readonly message: string }) =>
+      warn('request', `request refused by the peer listener: ${error.message}`, {}),
+    );
+    return io;
   }
 
   #acceptTls({ credentials, allowPlaintext }: PeerTls): void {
@@ -171,24 +189,21 @@ function checkCertificate(socket: Socket, verdict: HelloVerdict): HelloVerdict {
   return { accepted: false, refusal: { reason: 'certificate', description, answer: description } };
 }
 
-/** Answers nothing but 404 itself; slow and surplus connections end early. */
+/** Slow and surplus connections end early. */
 function createHardenedServer(limits: PeerTransportLimits): HttpServer {
-  const server = createServer(
-    {
-      headersTimeout: limits.handshakeTimeoutMs,
-      requestTimeout: limits.handshakeTimeoutMs,
-      connectionsCheckingInterval: limits.handshakeTimeoutMs,
-      keepAliveTimeout: 1,
-    },
-    (_request, response) => {
-      response.writeHead(404, { connection: 'close' }).end();
-    },
-  );
+  const server = createServer({
+    headersTimeout: limits.handshakeTimeoutMs,
+    requestTimeout: limits.handshakeTimeoutMs,
+    connectionsCheckingInterval: limits.handshakeTimeoutMs,
+    keepAliveTimeout: 1,
+  });
   server.maxConnections = limits.maxConnections;
   return server;
 }
 
-function createPeerIo(http: HttpServer, limits: PeerTransportLimits): Server {
+/** Its HTTP server does not listen, and responds with 404 to all that is not for Socket.IO. */
+function createPeerIo(limits: PeerTransportLimits): Server {
+  const http = createServer((_request, response) => void response.writeHead(404, { connection: 'close' }).end());
   const server = new Server(http, {
     path: peerPath,
     parser,
@@ -201,7 +216,7 @@ function createPeerIo(http: HttpServer, limits: PeerTransportLimits): Server {
     maxHttpBufferSize: Math.max(limits.maxMessageBytes, limits.maxBulkMessageBytes) + maxFrameHeadBytes,
     connectTimeout: limits.handshakeTimeoutMs,
     pingInterval: limits.pingIntervalMs,
-    pingTimeout: Math.max(limits.pingTimeoutMs, ENGINE_PING_TIMEOUT_MS),
+    pingTimeout: limits.pingTimeoutMs,
   });
   server.engine.generateId = createChallenge;
   server.engine.use(
