@@ -1,4 +1,5 @@
 import type { ClientRequest } from 'node:http';
+import { performance } from 'node:perf_hooks';
 import { hostNameOf, sharedLookup } from './shared-lookup.js';
 
 const STEP_NAMES = {
@@ -12,12 +13,15 @@ const STEP_NAMES = {
 type Step = keyof typeof STEP_NAMES;
 export type TimedStep = { readonly step: Step; readonly name: string; readonly durationMs: number };
 
+/** A clock that stands still while this thread is busy, so that the network is not blamed for a lack of CPU. */
+const waitedMs = (): number => performance.eventLoopUtilization().idle;
+
 /** Times the steps of opening one HTTP or WebSocket connection, so that a message can name the slow one. */
 export class ConnectSteps {
   readonly #finished: TimedStep[] = [];
   readonly #isTls: boolean;
   #step: Step;
-  #sinceMs = performance.now();
+  #sinceMs = waitedMs();
 
   constructor(url: string) {
     this.#isTls = /^(https|wss):/i.test(url);
@@ -53,12 +57,12 @@ export class ConnectSteps {
 
   #current(): TimedStep {
     const step = this.#step;
-    return { step, name: STEP_NAMES[step], durationMs: Math.round(performance.now() - this.#sinceMs) };
+    return { step, name: STEP_NAMES[step], durationMs: Math.round(waitedMs() - this.#sinceMs) };
   }
 
   #begin(step: Step): void {
     this.#finished.push(this.#current());
     this.#step = step;
-    this.#sinceMs = performance.now();
+    this.#sinceMs = waitedMs();
   }
 }

@@ -1,3 +1,11 @@
 export { ConnectSteps, type TimedStep } from './connect-steps.js';
 export { MAX_ATTEMPT_MS, SlowAttempts } from './slow-attempts.js';
-export { adoptAddresses, knownAddresses, lookUpAhead, sharedLookup, type KnownAddresses } from './shared-lookup.js';
+export {
+  adoptAddresses,
+  hostNameOf,
+  knownAddresses,
+  lookUpAhead,
+  pinLookup,
+  sharedLookup,
+  type KnownAddresses,
+} from './shared-lookup.js';

@@ -34,6 +34,12 @@ export function lookUpAhead(urls: readonly string[]): void {
   for (const host of urls.map(hostNameOf)) if (host !== null && !known.has(host)) void lookUp(host);
 }
 
+/** Gives every look-up of `host` a result that was found elsewhere, until the returned function is called. */
+export function pinLookup(host: string, outcome: Outcome): () => void {
+  running.set(host, Promise.resolve(outcome));
+  return () => void running.delete(host);
+}
+
 /** Returns null if the URL has an IP address. */
 export function hostNameOf(url: string): string | null {
   const { hostname } = new URL(url);

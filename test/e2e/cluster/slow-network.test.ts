@@ -23,6 +23,11 @@ function slowResolver(delayMs: number): unknown[] {
     setTimeout(() => (respond as Function)(null, [{ address: '127.0.0.1', family: 4 }]), delayMs).unref();
   });
   onTestFinished(() => spy.mockRestore());
+  // For the child process in which doctor looks names up.
+  const preload = `import dns from 'node:dns';
+    dns.lookup = (host, options, respond) => setTimeout(respond, ${delayMs}, null, [{ address: '127.0.0.1', family: 4 }]);`;
+  vi.stubEnv('NODE_OPTIONS', `--import=data:text/javascript,${encodeURIComponent(preload)}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
   return hosts;
 }
 
@@ -39,10 +44,11 @@ it('connects after a single slow look-up', async () => {
 });
 
 it('lets doctor name a slow look-up that succeeds', async () => {
-  slowResolver(1_000);
+  const ownLookups = slowResolver(1_000);
   const { stdout } = await callCli([`http://doctor.test:${port}`], ['doctor']);
   expect(stdout).toMatch(/responds, but the DNS look-up took \d+ ms.*\n.*name servers/);
   expect(stdout).not.toContain('proxy');
+  expect(ownLookups).toEqual([]);
 });
 
 it.each([

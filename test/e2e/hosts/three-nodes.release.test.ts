@@ -82,7 +82,7 @@ describe('three nodes on separate hosts, with TLS and a Postgres each', () => {
     ]);
     await expectToCatchUp(former);
     expect(report).toMatch(/look-up|no problems found/);
-    expect(report).not.toMatch(/proxy|slow disk/);
+    expect(report).not.toMatch(/proxy|slow disk|timeout/);
   });
 
   it('lets a follower catch up on 2 MB at 1 Mbit/s', async () => {

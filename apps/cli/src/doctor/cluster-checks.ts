@@ -6,7 +6,7 @@ import { error, findingsOfWarnings, unknown, warning, type Finding } from './fin
 import type { ClockReading } from './read-directly.js';
 import { actionForSlowStep, checkSlowSteps } from './slow-steps.js';
 import { RESTORE_SERVICE } from './standby-checks.js';
-import { REPAIR_STORE } from './storage-checks.js';
+import { delayFirst, REPAIR_STORE } from './storage-checks.js';
 
 const WHY_NOT_CONNECTED = 'why they do not connect: the network, the peer secret or the peer certificates.';
 const LOST_MAJORITY =
@@ -56,7 +56,14 @@ function endpointAction({
   return `The node runs, but is not ready: ${notReady}. ${advice}`;
 }
 
-export function checkLeader({ nodes, newest }: Evidence): Finding[] {
+export function checkLeader(evidence: Evidence): Finding[] {
+  return findMissingLeader(evidence).map((finding) => ({
+    ...finding,
+    action: delayFirst(evidence.nodes) + finding.action,
+  }));
+}
+
+function findMissingLeader({ nodes, newest }: Evidence): Finding[] {
   if (nodes.some(({ status }) => status.leaderId !== null)) return [];
   const message = 'there is no leader, so writes and locks are unavailable';
   if (newest?.standby !== undefined) return [error([], message, RESTORE_SERVICE)];

@@ -35,8 +35,8 @@ const RUN: Readonly<Record<Check, (evidence: Evidence) => Finding[]>> = {
   versions: checkVersions,
   clocks: checkClocks,
   disk: (evidence) => [
-    ...checkDisk(evidence),
     ...checkDelays(evidence),
+    ...checkDisk(evidence),
     ...checkBloat(evidence),
     ...checkDurability(evidence),
   ],

@@ -1,10 +1,11 @@
 import type { MemberHealth, StatusResult } from '@latchkey/contracts';
-import type { ConnectSteps, TimedStep } from '@latchkey/network';
+import { hostNameOf, type ConnectSteps, type TimedStep } from '@latchkey/network';
 import type { HttpOptions } from '../client/http-client.js';
 import { oncePerNode } from '../client/processes.js';
 import { readinessOf } from '../client/readiness.js';
 import { ServiceError } from '../client/service-error.js';
 import { surveyMembers } from '../client/survey.js';
+import type { Lookups } from './lookups.js';
 import { readDirectly, type ClockReading, type NodeEvidence } from './read-directly.js';
 
 /** Longer than a node waits before it reports a test write that hangs. */
@@ -44,8 +45,8 @@ export type Evidence = {
 };
 
 /** Visits all endpoints at once. @throws ServiceError if the credentials are refused and no node responds */
-export async function collectEvidence(options: HttpOptions): Promise<Evidence> {
-  const results = await Promise.all(options.endpoints.map((endpoint) => tryVisit(endpoint, options)));
+export async function collectEvidence(options: HttpOptions, lookups: Lookups = new Map()): Promise<Evidence> {
+  const results = await Promise.all(options.endpoints.map((endpoint) => tryVisit(endpoint, options, lookups)));
   const visits = results.filter((result) => 'status' in result);
   const failures = results.filter((result) => 'error' in result);
   const refused = failures.find(({ error }) => ['UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(error.code));
@@ -56,7 +57,9 @@ export async function collectEvidence(options: HttpOptions): Promise<Evidence> {
   return { visits, failures, nodes, newest, nowMs: Date.now() };
 }
 
-async function tryVisit(endpoint: string, options: HttpOptions): Promise<Visit | FailedVisit> {
+async function tryVisit(endpoint: string, options: HttpOptions, lookups: Lookups): Promise<Visit | FailedVisit> {
+  const { durationMs = 0, failure = null } = lookups.get(hostNameOf(endpoint)) ?? {};
+  const lookup: TimedStep = { step: 'lookup', name: 'the DNS look-up', durationMs };
   let steps: ConnectSteps | undefined;
   let slowest: TimedStep | undefined;
   const asked = readinessOf(endpoint, options, { onSteps: (started) => (steps = started) })
@@ -73,12 +76,14 @@ async function tryVisit(endpoint: string, options: HttpOptions): Promise<Visit |
       status: node.status,
       members,
       clock,
-      slowest,
+      slowest: durationMs > (slowest?.durationMs ?? 0) ? lookup : slowest,
       nodes: [node, ...members.flatMap(({ report }) => report ?? [])],
     };
   } catch (error) {
     if (!(error instanceof ServiceError)) throw error;
     const readiness = await asked;
+    // A look-up that has succeeded is not why the visit failed, however slow it was.
+    if (failure !== null) slowest = lookup;
     return { endpoint, error, slowest, isRunning: readiness !== null, notReady: null, ...readiness };
   }
 }

@@ -14,6 +14,8 @@ export type NodeEvidence = {
   readonly disk: Omit<DiskLatency, 'maxMs'> | null;
   /** Why the request for its metrics got no response. */
   readonly metricsFailure?: string | undefined;
+  /** The route works, but the process had no metrics of the node: it is a standby, or is unavailable. */
+  readonly reachesMetrics?: boolean;
   /** A number if the node has tested its store for this diagnosis. */
   readonly writeTestAgeMs?: number | null;
 };
@@ -52,8 +54,10 @@ export async function readDirectly(
   const dateMs = Date.parse(metrics?.ok === true ? (metrics.headers.get('date') ?? '') : '');
   const offsetMs = dateMs + HALF_DATE_STEP_MS - (startMs + halfTripMs);
   const id = status.standby === undefined ? status.nodeId : endpoint;
+  const text = (await metrics?.text().catch((error: unknown) => void (metricsFailure = messageOf(error)))) ?? '';
+  const reachesMetrics = /^latchkey_/m.test(text) || (metrics?.status ?? 0) >= 500;
   return {
-    node: { status, notReady, metricsFailure, disk: diskOfMetrics((await metrics?.text().catch(() => '')) ?? '') },
+    node: { status, notReady, metricsFailure, reachesMetrics, disk: diskOfMetrics(text) },
     clock: Number.isNaN(dateMs) ? null : { id, offsetMs, errorMs: HALF_DATE_STEP_MS + halfTripMs },
   };
 }

@@ -1,6 +1,7 @@
 import { sizeText } from '../backup/backup-file.js';
 import type { Evidence } from './evidence.js';
 import { warning, type Finding } from './finding.js';
+import { delayFirst } from './storage-checks.js';
 
 export const RESTORE_SERVICE =
   'Check that the database runs and allows writes, and that each process reaches it and the others. The processes then recover by themselves; their logs say what they wait for.';
@@ -48,14 +49,15 @@ export function checkProcessEndpoints({ visits, newest }: Evidence): Finding[] {
 /** See docs/reference/health.md#size-of-a-takeover. */
 const LOAD_SECONDS_AT_LIMIT = 2.5;
 
-export function checkTakeoverSize({ newest }: Evidence): Finding[] {
+export function checkTakeoverSize({ newest, nodes }: Evidence): Finding[] {
   if (newest?.standby === undefined || newest.standby.takeoverSize.ratio <= 1) return [];
   const { versionCount, byteCount, roundTripMs, ratio } = newest.standby.takeoverSize;
   return [
     warning(
       [],
       `a takeover makes calls wait about ${Math.round(ratio * LOAD_SECONDS_AT_LIMIT)} s on a full core: it loads ${versionCount} versions of keys and ${sizeText(byteCount)} at ${roundTripMs} ms for each round trip, which is ${Math.round(100 * ratio)}% of the limit`,
-      'Delete keys, lower LATCHKEY_HISTORY_REVISIONS, run closer to the database, give the clients a longer requestTimeoutMs, or grow to three nodes.',
+      delayFirst(nodes) +
+        'Delete keys, lower LATCHKEY_HISTORY_REVISIONS, run closer to the database, give the clients a longer requestTimeoutMs, or grow to three nodes.',
     ),
   ];
 }

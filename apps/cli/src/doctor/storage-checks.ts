@@ -15,40 +15,54 @@ export const REPAIR_STORE =
 const REPAIR_DATABASE =
   'Check that the database runs, accepts the role and password in LATCHKEY_DATABASE_URL, and has free connections and disk space.';
 
-export function checkDisk({ nodes }: Evidence): Finding[] {
-  return nodes.flatMap(({ status: { nodeId, storeTrouble, warnings = [], standby }, disk, metricsFailure }) => {
-    const isDelayed = warnings.some(({ code }) => code === 'DATABASE_SLOW');
-    const likelyCause = isDelayed ? 'The delay that is reported below may be the cause. ' : '';
-    const repair = likelyCause + (standby === undefined ? REPAIR_STORE : REPAIR_DATABASE);
-    if (typeof storeTrouble === 'string')
-      return error([nodeId], `${nodeId} cannot use its store: ${storeTrouble}`, repair);
-    const failure =
-      warnings.find(({ code }) => code === 'STORE_CORRUPT') ?? warnings.find(({ code }) => code === 'STORE_FAILING');
-    if (failure !== undefined)
-      return error(
+/** Begins the advice for what a slow database can cause, so that the reader tries nothing drastic first. */
+export function delayFirst(nodes: Evidence['nodes']): string {
+  const [delay] = checkDelays({ nodes });
+  return delay === undefined ? '' : `First remove the delay that "disk" reports (${delay.message}). `;
+}
+
+export function checkDisk({ nodes }: Pick<Evidence, 'nodes'>): Finding[] {
+  return nodes.flatMap(
+    ({ status: { nodeId, storeTrouble, warnings = [], standby }, disk, metricsFailure, reachesMetrics }) => {
+      const isDelayed = warnings.some(({ code }) => code === 'DATABASE_SLOW');
+      const likelyCause = isDelayed ? 'The delay that is reported above may be the cause. ' : '';
+      const repair = likelyCause + (standby === undefined ? REPAIR_STORE : REPAIR_DATABASE);
+      if (typeof storeTrouble === 'string')
+        return error([nodeId], `${nodeId} cannot use its store: ${storeTrouble}`, repair);
+      const failure =
+        warnings.find(({ code }) => code === 'STORE_CORRUPT') ?? warnings.find(({ code }) => code === 'STORE_FAILING');
+      if (failure !== undefined)
+        return error(
+          [nodeId],
+          `${nodeId}: ${failure.message}`,
+          failure.code === 'STORE_CORRUPT'
+            ? 'Check its disk. A node with peers rejoins by itself. For a single node, take a backup before it stops, and restore that. If the backup fails, keep the node running and see docs/operate/troubleshooting/node-warnings.md#store_corrupt.'
+            : repair,
+        );
+      if (metricsFailure !== undefined)
+        return unknown(
+          [nodeId],
+          `the metrics of ${nodeId} cannot be read: ${metricsFailure}`,
+          `${likelyCause}Check the network to the node, or raise --timeout.`,
+        );
+      if (disk === null)
+        return unknown(
+          [nodeId],
+          `the metrics of ${nodeId} cannot be read`,
+          reachesMetrics === true
+            ? `${likelyCause}Run doctor again, with every process in --endpoints.`
+            : 'Allow /metrics in the proxy.',
+        );
+      // The time of a write includes its way to the database.
+      if (isDelayed || !areWritesSlow(disk)) return [];
+      const { writes, slowWrites, meanMs } = disk;
+      return warning(
         [nodeId],
-        `${nodeId}: ${failure.message}`,
-        failure.code === 'STORE_CORRUPT'
-          ? 'Check its disk. A node with peers rejoins by itself. For a single node, take a backup before it stops, and restore that. If the backup fails, keep the node running and see docs/operate/troubleshooting/node-warnings.md#store_corrupt.'
-          : repair,
+        `${nodeId} has a slow disk: log writes average ${Math.round(meanMs)} ms, and ${slowWrites} of ${writes} took over ${SLOW_WRITE_MS} ms`,
+        'Move its store to a faster or less busy disk close to the node, and check that the node has enough CPU. On Postgres, the time also includes the network and the queue of a pooler.',
       );
-    if (metricsFailure !== undefined)
-      return unknown(
-        [nodeId],
-        `the metrics of ${nodeId} cannot be read: ${metricsFailure}`,
-        'Check the network to the node, or raise --timeout.',
-      );
-    if (disk === null)
-      return unknown([nodeId], `the metrics of ${nodeId} cannot be read`, 'Allow /metrics in the proxy.');
-    // The time of a write includes its way to the database.
-    if (isDelayed || !areWritesSlow(disk)) return [];
-    const { writes, slowWrites, meanMs } = disk;
-    return warning(
-      [nodeId],
-      `${nodeId} has a slow disk: log writes average ${Math.round(meanMs)} ms, and ${slowWrites} of ${writes} took over ${SLOW_WRITE_MS} ms`,
-      'Move its store to a faster or less busy disk close to the node, and check that the node has enough CPU. On Postgres, the time also includes the network and the queue of a pooler.',
-    );
-  });
+    },
+  );
 }
 
 function areWritesSlow({ writes, slowWrites, meanMs }: NonNullable<NodeEvidence['disk']>): boolean {
@@ -62,7 +76,7 @@ export function checkDelays({ nodes }: Pick<Evidence, 'nodes'>): Finding[] {
     findingsOfWarnings({ nodes: [node] }, ['DATABASE_SLOW'], {
       severity: node.disk !== null && areWritesSlow(node.disk) ? 'warning' : 'unknown',
       action:
-        "For a queue, give Latchkey a database role of its own, which gets its own pool. For a look-up, check the node's name servers. Otherwise check the network and the database's load.",
+        "The delay is on the way to the database, not in a disk. For a queue, give Latchkey a database role of its own, which gets its own pool. For a look-up, check the node's name servers. Otherwise check the network and the database's load.",
     }),
   );
 }

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { diagnose, type Diagnosis } from '../../doctor/diagnose.js';
 import { collectEvidence } from '../../doctor/evidence.js';
 import { describeTolerance } from '../../doctor/fault-tolerance.js';
+import { withLookups } from '../../doctor/lookups.js';
 import { describeStalled, findStalled } from '../../doctor/stalled-instances.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
@@ -17,11 +18,13 @@ export function addDoctorCommand(program: Command, output: Output): void {
     )
     .action(async (_flags: unknown, command: Command) => {
       const options = globalOptions(command);
-      const evidence = await collectEvidence(options);
+      const { evidence, stalled } = await withLookups(options, async (lookups) => {
+        const collected = await collectEvidence(options, lookups);
+        return { evidence: collected, stalled: await findStalled(collected, options) };
+      });
       // The default endpoints are a guess: a local cluster may have fewer than three nodes.
       const isGuess = command.getOptionValueSourceWithGlobals('endpoints') === 'default' && evidence.visits.length > 0;
       const diagnosis = diagnose(isGuess ? { ...evidence, failures: [] } : evidence);
-      const stalled = await findStalled(evidence, options);
       if (options.json) output.json({ ...diagnosis, stalled });
       else output.line([reportText(diagnosis), ...describeStalled(stalled ?? []).map(printable)].join('\n'));
       if (evidence.nodes.every(({ status }) => status.leaderId === null)) output.exitWith(EXIT_CODE.unavailable);
