@@ -37,6 +37,7 @@ RETRY_PAUSE = 0.1
 REFUSED_PAUSE = 5.0
 STREAM_SILENCE = 35.0  # a node writes to every stream at least every 15 s
 SLOWEST_STEP = 30.0  # of an attempt that continues while another node is tried
+MAX_IDLE = 30.0  # of the connection that is kept for renewals; a firewall may forget one that is idle for longer
 FRESH_ADDRESS_WAIT = 0.2  # a slower DNS look-up only serves later requests
 
 
@@ -208,6 +209,8 @@ _open_clients: set[Client] = set()
 def _after_fork() -> None:
     for client in list(_open_clients):
         client._nodes.disown()
+        for lease in client._leases:
+            lease._kept.close()
         client._notice_fork(is_just_forked=True)
 
 
@@ -230,7 +233,8 @@ class _Lease:
         self._is_retired = False
         self._doubtful: set[str] = set()
         self._abandoned: list[tuple[str, str]] = []
-        sent, granted = nodes.call(until, "POST", "/v1/leases", {"ttlMs": round(ttl * 1000)})
+        self._kept = _KeptConnection()
+        sent, granted = nodes.call(until, "POST", "/v1/leases", {"ttlMs": round(ttl * 1000)}, kept=self._kept)
         self._id: str = granted["id"]
         self._deadline, self._wall_deadline = self._deadlines_of(sent, granted)
         for task in (self._renew, self._watch_deadline):
@@ -360,7 +364,8 @@ class _Lease:
             holding, abandoned = list(self._locks.values()), list(self._abandoned)
         try:
             body = {"holding": [lock.fencing_token for lock in holding]}
-            sent, renewed = self._nodes.call(lambda: self._deadline, "PUT", f"/v1/leases/{self._id}/keepalive", body)
+            path = f"/v1/leases/{self._id}/keepalive"
+            sent, renewed = self._nodes.call(lambda: self._deadline, "PUT", path, body, kept=self._kept)
         except LatchkeyError as error:
             if not self._ended.is_set() and not self.is_inherited():
                 log.warning("the lease was not renewed, so its locks are lost: %s", error)
@@ -384,6 +389,7 @@ class _Lease:
     def _end(self) -> None:
         with self._mutex:
             self._ended.set()
+            self._kept.close()
             for lock in self._locks.values():
                 lock.lost.set()
 
@@ -461,10 +467,53 @@ class LiveSetting:
                 log.exception("on_change of the setting %r failed", self._key)
 
 
+class _KeptConnection:
+    """Keeps a connection between renewals. A new one takes three round trips with TLS, which a lease may not outlast.
+
+    It has no mutex, so that a forked child can close its copy.
+    """
+
+    def __init__(self) -> None:
+        self._idle: list[tuple[SplitResult, float, socket.socket]] = []
+        self._is_closed = False
+
+    def take(self, url: SplitResult | None) -> socket.socket | None:
+        """Returns a socket to `url` that is still open, and closes those that it passes over."""
+        with suppress(IndexError):
+            while True:
+                kept_url, since, sock = self._idle.pop()
+                if kept_url == url and now() - since < MAX_IDLE and _is_quiet(sock):
+                    return sock
+                with suppress(OSError):
+                    sock.close()
+        return None
+
+    def put(self, url: SplitResult, sock: socket.socket) -> None:
+        self.take(None)
+        self._idle.append((url, now(), sock))
+        if self._is_closed:
+            self.close()
+
+    def close(self) -> None:
+        self._is_closed = True
+        self.take(None)
+
+
+def _is_quiet(sock: socket.socket) -> bool:
+    """False if the other side has closed an idle connection, or has written to it."""
+    try:
+        sock.settimeout(0)
+        sock.recv(1)
+    except OSError as error:
+        return isinstance(error, (BlockingIOError, ssl.SSLWantReadError))
+    return False
+
+
 class _Attempt:
     """One request to one node. A patient one belongs to `_Nodes.call`, and continues when the client moves on."""
 
-    def __init__(self, turn: int, *, is_patient: bool) -> None:
+    def __init__(self, turn: int, *, is_patient: bool, kept: _KeptConnection | None = None) -> None:
+        self.kept, self.is_reused = kept, False
         self.turn, self.is_patient, self.is_cancelled = turn, is_patient, False
         self.step = "the DNS look-up"
         self.started = now()
@@ -518,7 +567,7 @@ class _Nodes:
         if ssl_context is None and any(url.scheme == "https" for url in self._urls):
             self._ssl_context = ssl._create_default_https_context()  # which an application may replace (PEP 476)
         self._turn = 0
-        self._latency = 0.0  # how long the latest successful attempt of `call` took
+        self._latency = 0.0  # how long the latest successful attempt of `call` took, or would have on a new connection
         self._reset()
 
     def _reset(self) -> None:
@@ -560,6 +609,7 @@ class _Nodes:
         path: str,
         body: object = None,
         headers: Mapping[str, str] = {},
+        kept: _KeptConnection | None = None,
     ) -> tuple[_Times, Any]:
         """Repeats a request that is safe to repeat. Returns when its successful attempt was sent, and the result.
 
@@ -583,7 +633,7 @@ class _Nodes:
                 end = until() if callable(until) else until
                 if not running or next_at <= now() < end:
                     turn, next_at = max(self._turn, turn + 1 if running else 0), now() + self._attempt_timeout
-                    running.append(_Attempt(turn, is_patient=True))
+                    running.append(_Attempt(turn, is_patient=True, kept=kept))
                     _in_background(run, running[-1])
                 elif now() >= max(end, earliest_end):
                     self._move_on(running[0].turn)
@@ -596,7 +646,7 @@ class _Nodes:
                     continue
                 running.remove(attempt)
                 if not isinstance(outcome, Exception):
-                    self._latency = now() - attempt.started
+                    self._latency = (now() - attempt.started) * (3 if attempt.is_reused else 1)
                     self._move_to(attempt.turn)
                     return attempt.sent, outcome
                 if not isinstance(outcome, LatchkeyError):
@@ -639,7 +689,10 @@ class _Nodes:
             else http.client.HTTPConnection(url.netloc)
         )
         try:
-            self._connect(connection, attempt)
+            connection.sock = attempt.kept.take(url) if attempt.kept else None
+            attempt.is_reused = connection.sock is not None
+            if not attempt.is_reused:
+                self._connect(connection, attempt)
             with self._mutex:
                 if self._is_unwanted(attempt):
                     raise ConnectionError("the client has moved to another node")
@@ -653,6 +706,11 @@ class _Nodes:
                 if response.status >= 300:
                     raise _error_of(_error_body(response))
                 yield response
+            with self._mutex:
+                if attempt.kept and connection.sock is not None and not self._is_unwanted(attempt):
+                    self._sockets.pop(sock, None)
+                    attempt.kept.put(url, sock)
+                    connection.sock = sock = None
         except LatchkeyError as error:
             if error.code in ("UNAVAILABLE", "OVERLOADED", "OUTCOME_UNKNOWN"):
                 self._move_on(turn)

@@ -2,12 +2,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { startMemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
+import { TestAuthority, tlsVariables } from '../../support/certificates.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { Program } from '../../support/launcher/program.js';
 import { ROOT } from '../../support/package-install.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { slowLinkTo } from '../../support/slow-link.js';
+import { slowLinkTo, type SlowLink } from '../../support/slow-link.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 
@@ -60,6 +62,12 @@ async function proxyTo(id: string): Promise<TcpProxy> {
   const proxy = await TcpProxy.to(cluster.clientPort(id));
   onTestFinished(() => proxy[Symbol.asyncDispose]());
   return proxy;
+}
+
+/** Waits until one connection has carried this many more requests. Four renewals span more than a TTL. */
+async function renewals({ roundTrips }: SlowLink, count: number): Promise<void> {
+  const before = Math.max(...roundTrips);
+  await expect.poll(() => Math.max(...roundTrips)).toBeGreaterThan(before + count);
 }
 
 async function waiters(name: string, count: number): Promise<void> {
@@ -157,12 +165,29 @@ describe('the Python example, on other hosts', () => {
     python.send('hold', 'far', 'far');
     await python.tokenOf('far');
     python.send('slow_dns', 'dns', 600);
-    // Each renewal opens at most two connections, so these span more than a TTL.
-    const { connectionCount } = link;
-    await expect.poll(() => link.connectionCount).toBeGreaterThan(connectionCount + 10);
+    await renewals(link, 4);
     await node.config('slow').set('pace', 1);
     python.send('release', 'far');
     await Promise.all([python.printed(/pace is 1/), python.printed(/far released/)]);
+    expect(python.stderr).toBe('');
+  });
+
+  it('keeps a lock over TLS at a round trip of a quarter of the TTL', async () => {
+    const authority = await TestAuthority.create();
+    const secure = await startMemoryNode(tlsVariables('CLIENT', await authority.node()));
+    vi.stubEnv('SSL_CERT_FILE', authority.caFile);
+    onTestFinished(async () => {
+      vi.unstubAllEnvs();
+      await secure.stop();
+      authority.remove();
+    });
+    const link = await slowLinkTo(Number(new URL(secure.url).port), { delayMs: 1_250, connectMs: 2_500 });
+    const python = driver(10, [link.url.replace('http', 'https')]);
+    python.send('hold', 'far', 'far');
+    await python.tokenOf('far');
+    await renewals(link, 4);
+    python.send('release', 'far');
+    await python.printed(/far released/);
     expect(python.stderr).toBe('');
   });
 
