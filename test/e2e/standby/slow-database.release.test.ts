@@ -10,6 +10,7 @@ import { SlowProxy } from '../../support/slow-proxy.js';
 import { clientOf, PairProcess } from './pair.js';
 
 const SPELL_MS = 25_000;
+const TTL_MS = 10_000;
 const HOLDERS = 4;
 
 /** Holders whose renewals fall at different times, and a writer that keeps the log's connection busy. */
@@ -28,7 +29,7 @@ async function holdLocks(url: string) {
     expect(signals.flatMap(({ reason }) => reason ?? [])).toEqual([]);
     expect(pair.map(({ takeovers }) => takeovers)).toEqual([1, 0]);
   };
-  return { endpoint: pair[0].url, endure };
+  return { endpoint: pair[0].url, endure, pair, signals };
 }
 
 it('keeps locks when the round trip to the database rises to a quarter of their TTL', async () => {
@@ -49,4 +50,14 @@ it("keeps locks in the queue of the application's pool, which doctor names", { t
   expect(stdout).toContain("for a session from the pooler's queue");
   expect(stdout).not.toContain('slow disk');
   expect([...application.found, ...application.failures]).toEqual([]);
+});
+
+it('keeps locks through a planned takeover in a queue of 0.6 s', { tags: ['pgbouncer'] }, async () => {
+  await using pooler = await Pooler.pgbouncer((await createManagedDatabase()).url, { poolSize: 15 });
+  const { pair, signals } = await holdLocks(pooler.url);
+  await using _application = new PooledApplication(pooler.url, 24, 1_000);
+  await sleep(TTL_MS / 2);
+  await Promise.all([pair[0].program.stop(), pair[1].active()]);
+  await sleep(TTL_MS);
+  expect(signals.flatMap(({ reason }) => reason ?? [])).toEqual([]);
 });

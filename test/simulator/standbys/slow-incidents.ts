@@ -20,20 +20,23 @@ const delay = (minShare: number): Incident => ({
     const commitIndex = (): number => platform.active?.node?.replica.status().commitIndex ?? 0;
     await world.sleep(durationMs);
     const before = commitIndex();
-    await world.sleep(2 * leaseTtlMs);
+    await world.sleep(leaseTtlMs);
+    const isUnready = (): boolean => minShare === 1 && platform.active?.node?.service.node.isReady !== true;
+    demand(!(await platform.within(leaseTtlMs, isUnready)), `readiness flaps at a steady delay of ${maxMs} ms`);
     demand(commitIndex() > before, `nothing is committed at a delay of ${maxMs} ms`);
   },
 });
 
 /** Locks may end, but the takeover must finish while the database is still slow. */
-const crashWhile = (slowDown: (scene: Scene) => unknown): Incident => ({
+const endWhile = (slowDown: (scene: Scene) => unknown, how: 'crash' | 'stop' = 'crash'): Incident => ({
   takeovers: 'one',
   mayFailClients: true,
   run: async (scene) => {
     const { context, platform, durationMs, demand } = scene;
     slowDown(scene);
     await context.world.sleep(durationMs);
-    platform.active?.kill(true);
+    if (how === 'crash') platform.active?.kill(true);
+    else await platform.active?.stop();
     demand(await platform.within(TAKEOVER_MS, () => platform.active?.serves === true), 'the takeover does not finish');
     context.database.loginStepMs = 0;
     context.database.slowness.untilMs = 0;
@@ -42,14 +45,17 @@ const crashWhile = (slowDown: (scene: Scene) => unknown): Incident => ({
   },
 });
 
+function delayForGood({ context: { database, random } }: Scene): void {
+  const maxMs = random.pick(DELAYS_MS);
+  database.slowness = { untilMs: Infinity, minMs: maxMs, maxMs };
+}
+
 export const SLOW_DATABASE: Readonly<Record<string, Incident>> = {
   'steady delay': delay(1),
   'varying delay': delay(0),
-  'crash during a delay': crashWhile(({ context: { database, random } }) => {
-    const maxMs = random.pick(DELAYS_MS);
-    database.slowness = { untilMs: Infinity, minMs: maxMs, maxMs };
-  }),
-  'crash with slow logins': crashWhile(
+  'crash during a delay': endWhile(delayForGood),
+  'stop during a delay': endWhile(delayForGood, 'stop'),
+  'crash with slow logins': endWhile(
     ({ context }) => (context.database.loginStepMs = context.random.pick(LOGIN_STEPS_MS)),
   ),
 };

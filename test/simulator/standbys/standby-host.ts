@@ -241,6 +241,9 @@ function withoutKeys(election: Standbys): Standbys {
     get cutOffBy() {
       return election.cutOffBy;
     },
+    get isDatabaseSlow() {
+      return election.isDatabaseSlow === true;
+    },
     get roundTripMs() {
       return election.roundTripMs;
     },

@@ -54,6 +54,7 @@ import { AesGcmCipher } from '../secrets/aes-gcm-cipher.js';
 import { SecretSealer } from '../secrets/secret-sealer.js';
 import { UnreadableSecrets } from '../secrets/unreadable-secrets.js';
 import { QuotaAlarm } from '../quota/quota-alarm.js';
+import { isStoreStalled } from '../standby/standbys.js';
 
 export type ReplicaFactory = (options: ReplicaOptions<ApplyResult>) => Replica<ApplyResult>;
 
@@ -291,8 +292,10 @@ export class ClusterNode {
   get isReady(): boolean {
     if (!this.caughtUp || this.stopping || this.isBehind) return false;
     if (typeof this.parts.settings.standbys?.cutOffBy === 'string') return false;
-    const { phase, leaderId, isDiskStalled } = this.replica.status();
-    return phase === 'running' && leaderId !== null && !isDiskStalled;
+    const status = this.replica.status();
+    return (
+      status.phase === 'running' && status.leaderId !== null && !isStoreStalled(status, this.parts.settings.standbys)
+    );
   }
 
   /** Resolves when this node listens to its peers. @throws LogStoreError, and the transport's errors */

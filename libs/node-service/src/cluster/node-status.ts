@@ -10,6 +10,7 @@ import { VERSION } from './version.js';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { quotaStateOf } from '../quota/quota-alarm.js';
 import { missingPeerKeys } from '../secrets/key-agreement.js';
+import { isStoreStalled } from '../standby/standbys.js';
 
 /** The status of one node, with whether it takes part in the cluster, and why not. */
 export type NodeStatusResult = Required<Omit<StatusResult, 'standby'>> &
@@ -143,7 +144,8 @@ export class NodeStatus {
   private replicaStatus(): ReplicaStatus {
     const status = this.node.replica.status();
     const storeTrouble = this.settings.standbys?.cutOffBy ?? null;
-    return storeTrouble === null ? status : { ...status, role: 'follower', leaderId: null, storeTrouble };
+    if (storeTrouble === null) return { ...status, isDiskStalled: isStoreStalled(status, this.settings.standbys) };
+    return { ...status, role: 'follower', leaderId: null, storeTrouble };
   }
 }
 

@@ -105,9 +105,13 @@ export class EarlyRenewals {
     const ttlMs = run?.preview.ttlMsOf(id) ?? null;
     if (run === null || ttlMs === null) return null;
     const { revision } = run.preview.reader;
-    if (holding?.some((token) => token <= revision) === true) await (run.queueKeys ??= this.readQueueKeys(run));
+    const queueKeys =
+      holding?.some((token) => token <= revision) === true ? (run.queueKeys ??= this.readQueueKeys(run)) : null;
+    // Side by side, because each may wait in a pooler's queue. Any confirmation after the arrival proves the TTL.
+    const confirmation = this.confirm(run);
+    await queueKeys;
     if (holding !== undefined && !run.preview.keeps(id, holding)) return null;
-    const remainingMs = await this.guarantee(run, id, arrivedAtMs + ttlMs);
+    const remainingMs = await this.guarantee(run, id, arrivedAtMs + ttlMs, confirmation);
     if (remainingMs === null) return null;
     const knownRevision = (holding ?? []).reduce<number>((highest, token) => Math.max(highest, token), revision);
     return { revision: knownRevision, id, ttlMs, remainingMs, ...(holding && { lost: [] }) };
@@ -139,8 +143,13 @@ export class EarlyRenewals {
   }
 
   /** Confirms that no leader counts yet, and returns the time left until `untilMs`. Null if this node's own has started. */
-  private async guarantee(run: Run, id: LeaseId, untilMs: number): Promise<number | null> {
-    const hasClaim = await this.confirm(run);
+  private async guarantee(
+    run: Run,
+    id: LeaseId,
+    untilMs: number,
+    confirmation: Promise<boolean> = this.confirm(run),
+  ): Promise<number | null> {
+    const hasClaim = await confirmation;
     if (this.run !== run) return null;
     if (!hasClaim) throw wireError('UNAVAILABLE', 'this process cannot confirm its claim on the database');
     run.silent.delete(id);

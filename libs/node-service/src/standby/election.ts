@@ -1,11 +1,4 @@
-import {
-  LogStoreError,
-  type Clock,
-  type ProcessEntry,
-  type ProcessState,
-  type Roster,
-  type RosterView,
-} from '@latchkey/replica';
+import type { Clock, ProcessEntry, ProcessState, Roster, RosterView } from '@latchkey/replica';
 import { RESCUING } from '../cluster/rescue.js';
 import type { PartLogger } from '../ports/loggers.js';
 import type { RandomSource } from '../ports/random.js';
@@ -19,6 +12,7 @@ import { ReturnLinks } from './return-links.js';
 import { RosterWatch } from './roster-watch.js';
 import type { Stance } from './stance.js';
 import type { KnownProcess, Standbys } from './standbys.js';
+import { isDamage, isTransient } from './store-errors.js';
 import { Succession } from './succession.js';
 
 export type ElectionParts = {
@@ -43,10 +37,6 @@ type Candidacy = {
 const REPEAT_WARNING_MS = 10_000;
 const UNLISTED_OWNER = 'a process without LATCHKEY_STANDBY has claimed the database';
 
-const isTransient = (error: unknown): error is LogStoreError =>
-  error instanceof LogStoreError && ['fenced', 'unavailable', 'outcomeUnknown'].includes(error.code);
-
-const isDamage = (error: unknown): boolean => error instanceof LogStoreError && error.code === 'corrupt';
 const hasLoaded = ({ store }: Candidacy): boolean => store === 'sound' || store === 'corrupt';
 
 /**
@@ -67,6 +57,9 @@ export class Election implements Standbys {
   private target: string | null = null;
   private isClaiming = false;
   private isStopping = false;
+  /** It is stopping, and its node serves until that is published. */
+  private isLingering = false;
+  private isLeaving = false;
   private nextClaimAtMs = -Infinity;
   /** Why the last claim failed, while the store still needs an owner. */
   private claimFailure: string | null = null;
@@ -97,6 +90,10 @@ export class Election implements Standbys {
 
   get cutOffBy(): string | null {
     return this.heartbeat.isCutOff ? (this.trouble?.summary ?? 'the database does not answer') : null;
+  }
+
+  get isDatabaseSlow(): boolean {
+    return this.heartbeat.isLagging;
   }
 
   get roundTripMs(): number {
@@ -144,7 +141,10 @@ export class Election implements Standbys {
   /** Stops the node and lets a standby take over. Clients are forwarded to that one until `close`. */
   async resign(): Promise<void> {
     const { candidacy, watch } = this;
+    const hasSuccessor = (): boolean =>
+      this.processes().some(({ isSelf, state, liveness }) => !isSelf && state !== 'stopping' && liveness === 'live');
     this.isStopping = true;
+    if (this.state === 'active' && this.isDatabaseSlow && !this.hasOnlyCopy && hasSuccessor()) await this.linger();
     this.updateRoute();
     this.dropFormer();
     let isNodeStopped = false;
@@ -152,14 +152,21 @@ export class Election implements Standbys {
     await this.waitFor(() => isNodeStopped || !this.hasClaim);
     candidacy.state = 'stopping';
     if (!(await this.refresh())) return;
-    const hasSuccessor = (): boolean =>
-      this.processes().some(({ state, liveness }) => state !== 'stopping' && liveness === 'live');
     await this.waitFor(() => watch.owner?.state === 'active' || !hasSuccessor());
   }
 
   close(): Promise<void> {
     this.heartbeat.stop();
     return this.parts.roster.close();
+  }
+
+  /** On a slow database, the news of a stop takes seconds to reach a standby. Leases are renewed meanwhile. */
+  private async linger(): Promise<void> {
+    const { watch, candidacy } = this;
+    this.isLeaving = this.isLingering = true;
+    this.heartbeat.now();
+    await this.waitFor(() => watch.view.owner !== candidacy.id || watch.owner?.isLeaving === true, 2 * HANDOVER_MS);
+    this.isLingering = false;
   }
 
   private get candidacy(): Candidacy {
@@ -191,7 +198,14 @@ export class Election implements Standbys {
     const damage = this.hasOnlyCopy ? 'hasCopy' : store === 'unloadable' ? 'noCopy' : null;
     const { unreached } = this.returnLinks;
     const findings: Partial<ProcessEntry> = { ...(damage && { damage }), ...(unreached.length > 0 && { unreached }) };
-    return { ...this.parts.self, id, state, ...this.succession.published, ...findings };
+    return {
+      ...this.parts.self,
+      id,
+      state,
+      ...this.succession.published,
+      ...findings,
+      ...(this.isLeaving && { isLeaving: true }),
+    };
   }
 
   private decide(view: RosterView, pausedMs: number | null): void {
@@ -349,7 +363,8 @@ export class Election implements Standbys {
   private route(): Route {
     const { self, host } = this.parts;
     const { owner, view } = this.watch;
-    const hasNode = this.state === 'active' && !this.isStopping;
+    const hasNode =
+      this.state === 'active' && (!this.isStopping || (this.isLingering && view.owner === this.current?.id));
     // A standby needs no database to forward.
     if (this.heartbeat.isCutOff && (this.hasClaim || !host.reachesTarget())) {
       const reason = this.trouble?.summary ?? 'the database does not answer';
@@ -368,10 +383,9 @@ export class Election implements Standbys {
       : { type: 'hold' };
   }
 
-  /** Waits for at most `HANDOVER_MS`. */
-  private async waitFor(condition: () => boolean): Promise<void> {
+  private async waitFor(condition: () => boolean, limitMs: number = HANDOVER_MS): Promise<void> {
     const { clock } = this.parts;
-    const endMs = clock.nowMs() + HANDOVER_MS;
+    const endMs = clock.nowMs() + limitMs;
     while (!condition() && clock.nowMs() < endMs)
       await new Promise<void>((resolve) => void clock.setTimer(EAGER_BEAT_MS, resolve));
   }

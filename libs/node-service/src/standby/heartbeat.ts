@@ -50,6 +50,11 @@ export class Heartbeat {
     return this.parts.clock.nowMs() < this.slowUntilMs;
   }
 
+  /** Beats are slow, but arrive. Unlike `isDatabaseSlow`, it lasts for as long as the next one is awaited. */
+  get isLagging(): boolean {
+    return !this.isCutOff && this.slowUntilMs > (this.endedAtMs ?? 0);
+  }
+
   /** Beats now, or right after the beat in flight. */
   now(): void {
     this.isWanted = true;
@@ -109,8 +114,9 @@ export class Heartbeat {
     if (!this.isStopped) this.timer = clock.setTimer(this.takePauseMs(), () => this.now());
   }
 
-  /** A steadily slow database is no reason to drop clients at each beat. */
+  /** A steadily slow database is no reason to drop clients at each beat. A beat that publishes a change takes twice as long. */
   private get usualDurationMs(): number {
+    if (this.isLagging) return Math.min(2 * Math.max(...this.durationsMs), SILENCE_MS + BEAT_MS);
     return Math.min(this.lastDurationMs, CUT_OFF_MS);
   }
 

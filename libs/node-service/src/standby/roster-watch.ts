@@ -70,6 +70,7 @@ export class RosterWatch {
       return pulse.silentMs >= limitMs ? 'the process without standbys has stopped writing' : null;
     }
     if (owner.state === 'stopping') return `${owner.name} has stopped`;
+    if (owner.isLeaving === true) return `${owner.name} is about to stop`;
     if (owner.heartbeat === null && this.successorOf(owner)?.state === 'standby')
       return `${owner.name} has given up its claim`;
     // On a slow database, a healthy owner may have timed out and be reconnecting.

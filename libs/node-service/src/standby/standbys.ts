@@ -1,4 +1,4 @@
-import type { ListedProcess } from '@latchkey/replica';
+import type { ListedProcess, ReplicaStatus } from '@latchkey/replica';
 
 /** `silent`: its heartbeat has stopped, as when it is frozen or cut off. `absent`: it has no session with the database, or is pooled and silent. */
 export type Liveness = 'live' | 'silent' | 'absent';
@@ -14,6 +14,8 @@ export type KnownProcess = ListedProcess & {
 export interface Standbys {
   /** Why this process has lost the database, so that another may have replaced it; null while it has not. */
   readonly cutOffBy: string | null;
+  /** Its heartbeats are slow, but arrive. */
+  readonly isDatabaseSlow?: boolean;
   /** The duration of the quickest recent heartbeat; 0 until there have been a few. */
   readonly roundTripMs: number;
   /** All of them, this one included, at the last heartbeat. While the database is unreachable, no other counts as live. */
@@ -22,4 +24,9 @@ export interface Standbys {
   refresh(): Promise<boolean>;
   /** Has the standbys try a login, which an idle one seldom does. Resolves when all have, or after `patienceMs`. */
   checkLogins(patienceMs: number): Promise<void>;
+}
+
+/** A write that is overdue shows a hung store, unless every statement is slow. Then only its time-out does. */
+export function isStoreStalled({ isDiskStalled }: ReplicaStatus, standbys: Standbys | null | undefined): boolean {
+  return isDiskStalled && standbys?.isDatabaseSlow !== true;
 }

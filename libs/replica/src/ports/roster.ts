@@ -49,6 +49,8 @@ export type ProcessEntry = {
   readonly hasReachedOwner?: boolean;
   /** It has claimed the store, other than by taking it back, and the previous owner's clients have not come to it yet. */
   readonly isOnTrial?: boolean;
+  /** This owner still serves, but is about to stop, so a standby should claim the store. Latchkey 0.7 waits for `stopping`. */
+  readonly isLeaving?: boolean;
   /** The public keys of the standbys that reach this owner, but that it cannot reach. */
   readonly unreached?: readonly string[];
   /** The owner's facts. The others repeat them, so that they outlast it. */

@@ -33,6 +33,13 @@ describe('failed write', () => {
 
 describe('failed read', () => {
   it.each([
+    ['query_wait_timeout', "the wait for a session from the pooler's queue timed out"],
+    ['invalid message format', 'database error (SQLSTATE 08P01)'],
+  ])("tells a pooler's time-out from a protocol violation: %s", (message, summary) => {
+    expect(failure(serverError('08P01', 'FATAL', message), 'reading')).toMatchObject({ code: 'unavailable', summary });
+  });
+
+  it.each([
     ['the server ended the session', serverError('57P01', 'FATAL')],
     ['nothing listens', Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' })],
     ['the password is wrong', serverError('28P01', 'FATAL')],

@@ -15,7 +15,7 @@ type ServerError = Error & { readonly severity: string; readonly code: string };
 const DAMAGE = /^(XX00[12]|42(P01|703|P10)|22)/;
 
 /** Plain descriptions of common SQLSTATEs. */
-const REASONS: readonly { readonly code: RegExp; readonly text: string }[] = [
+const REASONS: readonly { readonly code: RegExp; readonly message?: RegExp; readonly text: string }[] = [
   { code: /^53100$/, text: 'the database disk is full' },
   { code: /^53300$/, text: 'the database has too many connections' },
   { code: /^25006$/, text: 'the database is read-only' },
@@ -23,7 +23,19 @@ const REASONS: readonly { readonly code: RegExp; readonly text: string }[] = [
   { code: /^57014$/, text: 'statement timeout' },
   { code: /^55P03$/, text: 'lock timeout' },
   { code: /^57P0[123]$/, text: 'the database is stopping or starting' },
+  // PgBouncer gives all of its own errors the code of a protocol violation.
+  { code: /^08P01$/, message: /query_wait_timeout/, text: `the wait for ${STEPS.queue} timed out` },
+  {
+    code: /^08P01$/,
+    message: /query_timeout|transaction.timeout/,
+    text: 'the pooler ended a slow statement or transaction',
+  },
+  { code: /^08P01$/, message: /client_login_timeout/, text: `${STEPS.login} at the pooler timed out` },
+  { code: /^08P01$/, message: /no more connections allowed/, text: 'the pooler has too many connections' },
 ];
+
+const knownReasonOf = (error: ServerError): string | undefined =>
+  REASONS.find(({ code, message }) => code.test(error.code) && (message?.test(error.message) ?? true))?.text;
 
 /** A time-out. Its message says what the call was waiting for. */
 class BlockedCall extends Error {}
@@ -65,8 +77,8 @@ function isServerError(error: unknown): error is ServerError {
 
 function reasonOf(error: unknown): string {
   if (isServerError(error)) {
-    const known = REASONS.find(({ code }) => code.test(error.code));
-    return known === undefined ? error.message : `${known.text} (${error.message})`;
+    const known = knownReasonOf(error);
+    return known === undefined ? error.message : `${known} (${error.message})`;
   }
   if (!(error instanceof Error)) return String(error);
   if (isRefusedConnection(error)) return 'connection refused (ECONNREFUSED)';
@@ -77,7 +89,7 @@ function reasonOf(error: unknown): string {
 /** Like `reasonOf`, but safe to expose: it omits server and network messages, which can contain private details. */
 function summaryOf(error: unknown): string {
   if (isServerError(error)) {
-    return REASONS.find(({ code }) => code.test(error.code))?.text ?? `database error (SQLSTATE ${error.code})`;
+    return knownReasonOf(error) ?? `database error (SQLSTATE ${error.code})`;
   }
   if (isRefusedConnection(error)) return 'the database refused the connection';
   if (isFailedLookup(error)) return `${STEPS.lookup} failed`;

@@ -16,7 +16,7 @@ export type Session = {
   readonly locator: SessionLocator;
   readonly server: string;
   /** Behind a pooler, prepares another client without a statement. Its transactions fail on any other server. */
-  readonly share?: (client: ClientBase) => Session;
+  readonly share?: (client: ClientBase, name: string, settings: Settings) => Session;
 };
 
 type Found = {
@@ -74,15 +74,15 @@ export async function prepareSession(client: ClientBase, name: string, settings:
   }
   const [found] = (await client.query<Server>(READ_SERVER)).rows;
   invariant(found !== undefined, 'the database did not describe its server');
-  const supported = Object.fromEntries(Object.entries(settings).filter(([key]) => known.includes(key)));
-  const share = (other: ClientBase): Session => {
-    const scope = new TransactionScope({ ...found, mark }, supported);
+  const share = (other: ClientBase, otherName: string, wanted: Settings): Session => {
+    const supported = Object.fromEntries(Object.entries(wanted).filter(([key]) => known.includes(key)));
+    const scope = new TransactionScope({ ...found, mark: markOf(otherName) }, supported);
     SharedWire.install(connectionOf(other), scope);
     forgoNamedStatements(other);
     scopes.set(other, scope);
     return { locator: scope.tag, server: found.server, ...(offersStartTime && { share }) };
   };
-  return share(client);
+  return share(client, name, settings);
 }
 
 /** Whether a pooler may give the client's server session to others between two transactions. */

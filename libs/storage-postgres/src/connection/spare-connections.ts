@@ -11,7 +11,12 @@ const MAX_ANSWERED_ATTEMPTS = 2;
  * Like `StoreConnection.open`, but starts further attempts while no attempt makes progress. An attempt whose bytes the
  * network has dropped fails only at its time-out, long after the link is back.
  */
-export function openWithSpares(url: string, name: string, maxIdleInTransactionMs?: number): Promise<StoreConnection> {
+export function openWithSpares(
+  url: string,
+  name: string,
+  maxIdleInTransactionMs?: number,
+  share?: StoreConnection['share'],
+): Promise<StoreConnection> {
   /** By attempt. */
   const links = new Map<number, DatabaseLink>();
   let isSettled = false;
@@ -21,7 +26,7 @@ export function openWithSpares(url: string, name: string, maxIdleInTransactionMs
   return new Promise<StoreConnection>((resolve, reject) => {
     const attempt = async (number: number): Promise<void> => {
       const onLink = (link: DatabaseLink): void => void links.set(number, link);
-      const opening = StoreConnection.open(url, name, maxIdleInTransactionMs, { onLink });
+      const opening = StoreConnection.open(url, name, maxIdleInTransactionMs, { onLink, share });
       const connection = await opening.finally(() => links.delete(number));
       if (isSettled) return connection.end();
       isSettled = true;

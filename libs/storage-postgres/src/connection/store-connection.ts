@@ -166,7 +166,9 @@ export class StoreConnection {
         idle_in_transaction_session_timeout: session.maxIdleInTransactionMs,
         application_name: shownName,
       };
-      connection.session = session.share?.(client) ?? (await connection.prepare(session.applicationName, settings));
+      connection.session =
+        session.share?.(client, session.applicationName, settings) ??
+        (await connection.prepare(session.applicationName, settings));
       link.step = isShared(client) ? 'pooledStatement' : 'statement';
       return connection;
     } catch (error) {

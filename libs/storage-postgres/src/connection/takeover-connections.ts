@@ -14,12 +14,15 @@ const MAX_IDLE_MS = 10_000;
 /** By URL, because the steps belong to separate parts of the process. */
 const reserves = new Map<string, Reserve>();
 
-export function openReserve(url: string, nodeId: string): void {
+/** @param share of the heartbeat's connection. It spares each new one two waits in a pooler's queue */
+export function openReserve(url: string, nodeId: string, share?: StoreConnection['share']): void {
   void endReserve(url);
   const reserve: Reserve = new Map();
   reserves.set(url, reserve);
   for (const use of ['step', 'preview', 'log'] as const) {
-    const opening = openWithSpares(url, sessionName(nodeId, use === 'log' ? use : 'claim')).catch(() => null);
+    const opening = openWithSpares(url, sessionName(nodeId, use === 'log' ? use : 'claim'), undefined, share).catch(
+      () => null,
+    );
     keep(reserve, use, opening);
   }
 }

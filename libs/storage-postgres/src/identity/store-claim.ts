@@ -33,6 +33,13 @@ export type StoreClaim = {
   readonly epoch: number;
 };
 
+type ClaimOptions = {
+  readonly owner: string;
+  readonly previousOwner?: string | null | undefined;
+  /** The caller has begun the claim's transaction. */
+  readonly hasBegun?: boolean;
+};
+
 type PendingChanges = 'tables' | 'views' | 'none';
 
 /** @param isExpected whether the tables should exist. That saves a round trip, but the server logs an error if they do not */
@@ -91,7 +98,7 @@ export async function migrate(connection: StoreConnection, known?: PendingChange
 export async function claimStore(
   connection: StoreConnection,
   ownership: StoreOwnership,
-  { owner, previousOwner }: { readonly owner: string; readonly previousOwner?: string | null | undefined },
+  { owner, previousOwner, hasBegun = false }: ClaimOptions,
 ): Promise<{ readonly claim: StoreClaim; readonly format: number }> {
   if (typeof previousOwner !== 'string') await createIfNew(connection, ownership);
   const { client } = connection;
@@ -101,7 +108,7 @@ export async function claimStore(
   const isClaimed = `EXISTS (SELECT FROM ${STORE_ROW} AND owner = ${self})`;
   // All in one transaction and always in this order: each row fences the writes of one of the connections.
   const [, , [claimed]] = await together([
-    send(client, 'BEGIN'),
+    hasBegun || send(client, 'BEGIN'),
     checkOwnership(client, ownership),
     // It repeats that check, so that it locks no store that it must refuse.
     send<{ readonly epoch: string; readonly store_id: string; readonly format: number }>(

@@ -5,6 +5,7 @@ import { BEGIN_VIEW } from '../checkpoint/checkpoint-view.js';
 import { shownAddress } from '../connection/database-address.js';
 import { storeFailure } from '../connection/postgres-failure.js';
 import { sessionName } from '../connection/session-names.js';
+import { isShared } from '../connection/session-setup.js';
 import { StoreConnection } from '../connection/store-connection.js';
 import { PLACE } from '../copies/fingerprint.js';
 import { claimedByAnother } from '../identity/identity-record.js';
@@ -44,6 +45,8 @@ export class PostgresPreview implements StorePreview {
   private lastTurn: Promise<unknown> = Promise.resolve();
   private readonly connections = new Map<'claim' | 'history', StoreConnection>();
   private checkpoint: CheckpointRecord | null = null;
+  /** Whether a second connection may be opened; null until that was read. */
+  private hasRoom: boolean | null = null;
   private isClosed = false;
 
   constructor(private readonly options: JudgedStore & { readonly url: string; readonly nodeId: string }) {}
@@ -57,7 +60,7 @@ export class PostgresPreview implements StorePreview {
         readTail(client),
         readSections(client, sections),
       ]);
-      await client.query('COMMIT');
+      await this.commitRead(client);
       this.checkpoint = checkpoint;
       return { rows, tail: entries };
     });
@@ -76,9 +79,9 @@ export class PostgresPreview implements StorePreview {
       await client.query('COMMIT');
       return rows;
     };
-    const { rowCount } = await this.inTurn((client) => client.query(SELECT_IF_SCARCE));
+    const hasRoom = this.hasRoom ?? (await this.inTurn((client) => send(client, SELECT_IF_SCARCE))).length === 0;
     // Delaying the confirmations is better than failing the load.
-    return rowCount === 0 ? this.connected('history', search) : this.inTurn(search);
+    return hasRoom ? this.connected('history', search) : this.inTurn(search);
   }
 
   /** It commits a write, because a primary that has lost its synchronous replica in a failover still serves reads. */
@@ -98,6 +101,20 @@ export class PostgresPreview implements StorePreview {
     this.connections.clear();
   }
 
+  /** Behind a pooler it also counts the connections, which would later take another wait in the queue. */
+  private async commitRead(client: ClientBase): Promise<void> {
+    try {
+      const [scarce] = await together([
+        isShared(client) ? send(client, SELECT_IF_SCARCE) : null,
+        send(client, 'COMMIT'),
+      ]);
+      this.hasRoom = scarce && scarce.length === 0;
+    } catch {
+      // Most renewals need no count. The search that does repeats it, and reports the error.
+      await client.query('ROLLBACK');
+    }
+  }
+
   private inTurn<Result>(work: Work<Result>): Promise<Result> {
     const result = this.lastTurn.then(() => this.connected('claim', work));
     this.lastTurn = result.catch(() => undefined);
@@ -110,10 +127,12 @@ export class PostgresPreview implements StorePreview {
 
   private async connected<Result>(purpose: 'claim' | 'history', work: Work<Result>): Promise<Result> {
     const { url, nodeId } = this.options;
+    const share = this.connections.get('claim')?.share;
     let connection = this.connections.get(purpose);
     try {
       connection ??=
-        (await takeReserved(url, 'preview')) ?? (await StoreConnection.open(url, sessionName(nodeId, purpose)));
+        (await takeReserved(url, 'preview')) ??
+        (await StoreConnection.open(url, sessionName(nodeId, purpose), undefined, { share }));
       if (this.isClosed) throw new LogStoreError('unavailable', 'the load has ended');
       this.connections.set(purpose, connection);
       return await work(connection.client);

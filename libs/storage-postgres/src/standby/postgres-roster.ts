@@ -1,10 +1,11 @@
 import { LogStoreError, type CopyWatch, type ProcessEntry, type Roster, type RosterView } from '@latchkey/replica';
+import { DatabaseError } from 'pg';
 import { clientConfig } from '../connection/client-config.js';
 import { parseConnectionString } from '../connection/connection-string.js';
 import { shownAddress } from '../connection/database-address.js';
 import { LockWatch } from '../connection/lock-watch.js';
 import { storeFailure } from '../connection/postgres-failure.js';
-import { checkServer } from '../connection/server-check.js';
+import { checkDurability, requireTransactions } from '../connection/server-check.js';
 import { sessionName } from '../connection/session-names.js';
 import { isSetupMistake } from '../connection/setup-advice.js';
 import { openWithSpares } from '../connection/spare-connections.js';
@@ -12,16 +13,17 @@ import type { StoreConnection } from '../connection/store-connection.js';
 import { copySession } from '../copies/copy-session.js';
 import { createOriginTable } from '../copies/origin.js';
 import { refusePartialStore } from '../copies/restore-progress.js';
-import { claimStore, migrate, type StoreOwnership } from '../identity/store-claim.js';
+import { claimStore, migrate, pendingChanges, type StoreOwnership } from '../identity/store-claim.js';
 import { RosterSession } from './roster-session.js';
-import { checkStore, createRosterTable, stopAnalyzingStore } from './roster-table.js';
-import { together } from '../connection/statement-batch.js';
+import { checkStore, createRosterTable, isPreparedForStandbys, stopAnalyzingStore } from './roster-table.js';
+import { send, together } from '../connection/statement-batch.js';
 import { endReserve, openReserve, passOn, takeReserved } from '../connection/takeover-connections.js';
 
 export type PostgresRosterOptions = StoreOwnership & { readonly url: string; readonly copies?: CopyWatch };
 
 /** The owner has been silent for seconds by the time of a claim, so its sessions need little further proof. */
 const CLAIM_LOCK_CHECK_MS = 100;
+const IN_FAILED_TRANSACTION = '25P02';
 
 const storeIsGone = (cause?: unknown): LogStoreError =>
   new LogStoreError(
@@ -74,7 +76,7 @@ export class PostgresRoster implements Roster {
   async claim(owner: string, previousOwner: string | null): Promise<void> {
     const { options } = this;
     try {
-      if (options.copies !== undefined) openReserve(options.url, options.nodeId);
+      if (options.copies !== undefined) openReserve(options.url, options.nodeId, this.session?.connection.share);
       const connection =
         (await takeReserved(options.url, 'step')) ??
         (await openWithSpares(options.url, sessionName(options.nodeId, 'claim')));
@@ -84,8 +86,8 @@ export class PostgresRoster implements Roster {
       );
       await watch
         .during(connection, async () => {
-          await together([refusePartialStore(connection.client, true), checkStore(connection, options)]);
-          await claimStore(connection, options, { owner, previousOwner });
+          await this.beginClaim(connection);
+          await claimStore(connection, options, { owner, previousOwner, hasBegun: true });
         })
         .catch((error: unknown) => {
           void connection.end();
@@ -131,15 +133,43 @@ export class PostgresRoster implements Roster {
     }
   }
 
+  /** The checks share the claim's transaction, so that it waits only once in a pooler's queue. */
+  private async beginClaim(connection: StoreConnection): Promise<void> {
+    const { client } = connection;
+    const check = (): Promise<unknown> =>
+      together([refusePartialStore(client, true), checkStore(connection, this.options)]);
+    try {
+      await together([send(client, 'BEGIN'), check()]);
+    } catch (error) {
+      if (!(error instanceof DatabaseError && error.code === IN_FAILED_TRANSACTION)) throw error;
+      // Describing an incomplete store takes further reads.
+      await client.query('ROLLBACK');
+      await check();
+      throw error;
+    }
+  }
+
+  /** Reads go together, because each round trip may wait in a pooler's queue. */
   private async prepareTables(connection: StoreConnection): Promise<void> {
-    await checkServer(connection.client, this.options.url);
-    await refusePartialStore(connection.client);
-    if (!this.hasSeenStore) await migrate(connection);
-    if (!(await checkStore(connection, this.options)) && this.hasSeenStore) throw storeIsGone();
-    await createRosterTable(connection);
-    await stopAnalyzingStore(connection);
-    await createOriginTable(connection.client);
-    await this.options.copies?.testify(copySession(connection.client));
+    const { client } = connection;
+    await requireTransactions(client);
+    const [, , pending] = await together([
+      checkDurability(client, this.options.url),
+      refusePartialStore(client),
+      this.hasSeenStore ? ('none' as const) : pendingChanges(connection),
+    ]);
+    await migrate(connection, pending);
+    const [isPrepared, hasStore] = await together([
+      isPreparedForStandbys(connection),
+      checkStore(connection, this.options),
+    ]);
+    if (!hasStore && this.hasSeenStore) throw storeIsGone();
+    if (!isPrepared) {
+      await createRosterTable(connection);
+      await stopAnalyzingStore(connection);
+      await createOriginTable(client);
+    }
+    await this.options.copies?.testify(copySession(client));
   }
 
   private failure(error: unknown): Error {

@@ -3,7 +3,7 @@ import { escapeLiteral } from 'pg';
 import { MIGRATION_LOCK } from '../connection/session-names.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 import { checkOwnership, type StoreOwnership } from '../identity/store-claim.js';
-import { PEER_TABLE, PROCESS_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
+import { ORIGIN_TABLE, PEER_TABLE, PROCESS_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 import { ahead, send, together } from '../connection/statement-batch.js';
 
 /** Not a migration, so that the store of a node without standbys stays as it is. */
@@ -28,6 +28,14 @@ export async function stopAnalyzingStore({ client }: StoreConnection): Promise<v
       ALTER TABLE ${STORE_TABLE} SET (${NEVER_ANALYZED});
     EXCEPTION WHEN OTHERS THEN RAISE LOG 'latchkey cannot turn off the analysis of ${STORE_TABLE}: %', SQLERRM;
     END $$`);
+}
+
+/** Whether the tables of the roster and the origin exist, and `stopAnalyzingStore` has succeeded. */
+export async function isPreparedForStandbys({ client }: StoreConnection): Promise<boolean> {
+  const text = `
+    SELECT FROM pg_class WHERE oid = to_regclass('${STORE_TABLE}') AND '${NEVER_ANALYZED}' = ANY (reloptions)
+      AND to_regclass('${PROCESS_TABLE}') IS NOT NULL AND to_regclass('${ORIGIN_TABLE}') IS NOT NULL`;
+  return (await send(client, text)).length === 1;
 }
 
 /**
