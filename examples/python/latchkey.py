@@ -468,7 +468,7 @@ class LiveSetting:
 
 
 class _KeptConnection:
-    """Keeps a connection between renewals. A new one takes three round trips with TLS, which a lease may not outlast.
+    """Keeps a connection between renewals. A new one takes up to four round trips, which a lease may not outlast.
 
     It has no mutex, so that a forked child can close its copy.
     """
@@ -646,7 +646,7 @@ class _Nodes:
                     continue
                 running.remove(attempt)
                 if not isinstance(outcome, Exception):
-                    self._latency = (now() - attempt.started) * (3 if attempt.is_reused else 1)
+                    self._latency = (now() - attempt.started) * (4 if attempt.is_reused else 1)
                     self._move_to(attempt.turn)
                     return attempt.sent, outcome
                 if not isinstance(outcome, LatchkeyError):

@@ -35,7 +35,7 @@ type RelayedCaller = { readonly isEncrypted: boolean; readonly hasCertificate: b
 export type AcceptTlsOptions = {
   readonly credentials: TlsCredentials;
   readonly mode: TlsMode;
-  /** For the first byte, and again for the handshake. */
+  /** For the first byte, and again for each of the two round trips that a handshake may take. */
   readonly timeoutMs: number;
   readonly log: ReloadLog;
   /** Decides when a handshake starts, since each takes milliseconds. Default: at once. */
@@ -100,7 +100,8 @@ function createHandshaker(options: AcceptTlsOptions, serve: (socket: TLSSocket) 
   });
   const tls = createServer({
     ...context(),
-    handshakeTimeout: timeoutMs,
+    // Node's limit spans the whole handshake, which waits for the client twice if it has to repeat its hello.
+    handshakeTimeout: 2 * timeoutMs,
     requestCert: pem.ca.length > 0,
     // Enforced below. Node would close the connection without a reason.
     rejectUnauthorized: false,
