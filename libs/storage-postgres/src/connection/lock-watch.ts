@@ -66,8 +66,9 @@ export class LockWatch {
         await (this.isOver ? this.observer.end() : this.check(this.observer, watched));
       } catch (error) {
         this.finding ??= `cannot look for blocking sessions: ${error instanceof Error ? error.message : String(error)}`;
-        // Ending a blocker matters more than a quick takeover, if the server has no room for both.
-        void endReserve(url);
+        // Ending a blocker matters more than a quick takeover, if the server has no room for both. The end of the
+        // call also fails a check in flight, which says nothing about room.
+        if (!this.isOver) void endReserve(url);
         this.observer?.destroy();
         this.observer = null;
       }
