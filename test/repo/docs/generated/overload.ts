@@ -43,7 +43,7 @@ export const LOAD_LIMITS: readonly Limit[] = [
   limit`Cluster | Entries that the leader has not applied; not written | ${size(replica.MAX_LEADER_BACKLOG_BYTES)} each | OVERLOADED`,
   limit`Node | Client connections of all kinds | ${defaults.LATCHKEY_MAX_CONNECTIONS} (LATCHKEY_MAX_CONNECTIONS) | OVERLOADED; see [below](#connections)`,
   limit`Node | [Unauthenticated connections](#unauthenticated-connections) | ${defaults.LATCHKEY_MAX_UNAUTHENTICATED_CONNECTIONS}, for ${time(UNAUTHENTICATED_TIMEOUT_MS)} each | Connection closed`,
-  limit`Node | Time for a client's TLS handshake | ${time(HANDSHAKE_TIMEOUT_MS)} | Connection closed`,
+  limit`Node | Time for a client's TLS handshake | ${time(2 * HANDSHAKE_TIMEOUT_MS)} | Connection closed`,
   limit`Node | [Uploads](#large-uploads) of over ${size(SMALL_UPLOAD_BYTES)} in flight | ${size(MAX_UPLOADING_BYTES)}; ${size(protocol.MAX_FRAME_BYTES)} without credentials | Wait for up to ${time(MAX_WAIT_MS)}, then OVERLOADED`,
   limit`Node | Server-sent event streams and Socket.IO API watches | ${defaults.LATCHKEY_MAX_EVENT_STREAMS} (LATCHKEY_MAX_EVENT_STREAMS) | TOO_MANY`,
   limit`Node | Pending proposals (batches of writes) | ${REPLICA_LIMITS.maxPendingProposals} or ${size(replica.MAX_PENDING_BYTES)} | OVERLOADED`,
