@@ -31,12 +31,6 @@ const FACTS = `
          (SELECT reset_val FROM pg_settings WHERE name = 'synchronous_commit') AS commit_by_default,
          current_setting('data_sync_retry') AS data_sync_retry`;
 
-/** @throws LogStoreError unsafe, unavailable */
-export async function checkServer(client: ClientBase, url: string): Promise<void> {
-  await requireTransactions(client);
-  await checkDurability(client, url);
-}
-
 /**
  * Refuses a server on which a commit may not survive a crash (FAILURE-MODES 26, 28). The session always commits
  * synchronously, but a default of `off` is still refused: it shows that the database is not meant to be durable.
