@@ -12,7 +12,7 @@ const OUTCOMES = {
   extra: 'Stays, with a note',
   conflict: 'Conflict',
 };
-const OVERWRITES = { nothing: 'Nothing', folder: 'The key or one above', key: 'The key' };
+const OVERWRITES = { nothing: 'The flag alone', folder: 'The key or one above', key: 'The key' };
 
 it("the reference of sync shows each row of the merge's decision table", () => {
   const page = readFileSync('docs/reference/sync.md', 'utf8');
