@@ -1,13 +1,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Variables } from './launcher/program.js';
 import { NodeDatabase } from './node-database.js';
 import { RecordedLoad } from './recorded-load.js';
 import { ServerCluster } from './server-cluster.js';
 import { waitFor } from './wait-for.js';
 
 const IDS = ['n1', 'n2', 'n3'] as const;
-const ANSWER_MS = 5_000;
+const ANSWER_MS = 20_000;
 /** Generous: a busy machine may need most of it for the start of one process. */
 const PATIENCE_MS = 60_000;
 const WRITES_BEFORE_AND_AFTER = 30;
@@ -17,6 +18,7 @@ export type DatabaseClusterOptions = {
   readonly directories?: ReadonlyMap<string, string>;
   /** See `NodeDatabase.allowStandby`. */
   readonly allowStandby?: boolean;
+  readonly settings?: Variables;
 };
 
 /** Three real nodes, each with a Postgres server of its own behind a wire, and clients whose every answer is recorded. */
@@ -28,7 +30,11 @@ export class DatabaseCluster implements AsyncDisposable {
     readonly load: RecordedLoad,
   ) {}
 
-  static async start({ directories, allowStandby = false }: DatabaseClusterOptions = {}): Promise<DatabaseCluster> {
+  static async start({
+    directories,
+    allowStandby = false,
+    settings = {},
+  }: DatabaseClusterOptions = {}): Promise<DatabaseCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'latchkey-databases-'));
     const started = await Promise.all(
       IDS.map(async (id) => [id, await NodeDatabase.start(directories?.get(id) ?? join(directory, id))] as const),
@@ -37,7 +43,7 @@ export class DatabaseCluster implements AsyncDisposable {
     const databaseUrls = new Map(started.map(([id, database]) => [id, database.urlOverWire]));
     try {
       if (allowStandby) await Promise.all(started.map(([, database]) => database.allowStandby()));
-      const nodes = await ServerCluster.start({ databaseUrls });
+      const nodes = await ServerCluster.start({ databaseUrls, settings });
       return new DatabaseCluster(directory, databases, nodes, await RecordedLoad.start(nodes.endpoints));
     } catch (error) {
       await removeAll(databases, directory);

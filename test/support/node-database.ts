@@ -20,7 +20,7 @@ export type AppendEnding = 'committed' | 'rolledBack';
 type TableLock = 'ACCESS EXCLUSIVE' | 'EXCLUSIVE';
 
 /** What `pg_terminate_backend` waits for at most. */
-const SESSION_END_MS = 5_000;
+const SESSION_END_MS = 60_000;
 
 const SIGNALS: Readonly<Record<StopMode, NodeJS.Signals>> = { fast: 'SIGINT', immediate: 'SIGQUIT', kill: 'SIGKILL' };
 

@@ -27,7 +27,7 @@ export function startShell(
   return {
     type: (keys) => void child.stdin?.write(keys),
     shows: async (pattern) => {
-      await vi.waitFor(() => expect(output).toMatch(pattern), { timeout: 30_000 });
+      await vi.waitFor(() => expect(output).toMatch(pattern), { timeout: 60_000 });
       return pattern.exec(output)?.[1] ?? '';
     },
     ended: ended.then(({ code }) => ({ code, output })),

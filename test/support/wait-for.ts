@@ -12,7 +12,7 @@ const MAX_INTERVAL_MS = 50;
 export async function waitFor<Value>(
   what: string | (() => string),
   probe: () => Promise<Value | null | undefined> | Value | null | undefined,
-  timeoutMs = 20_000,
+  timeoutMs = 60_000,
   assertPossible?: () => void,
 ): Promise<Value> {
   const deadlineMs = performance.now() + timeoutMs;

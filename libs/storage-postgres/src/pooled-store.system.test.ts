@@ -61,7 +61,8 @@ describe('a store behind pgbouncer in transaction mode', { tags: ['postgres', 'p
 
     const application = await openSession(pooler.url, LOCK_STORE);
     const loading = storeAt(pooler.url, options).load();
-    const waited = `SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query_start < now() - interval '1 s'`;
+    const waited = `SELECT FROM pg_stat_activity
+      WHERE datname = current_database() AND wait_event_type = 'Lock' AND query_start < now() - interval '1 s'`;
     await expect.poll(() => queryOnce(url, waited)).toHaveLength(1);
     await application.query('COMMIT');
     await loading;

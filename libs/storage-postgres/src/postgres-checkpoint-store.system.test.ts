@@ -3,6 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { nodeId } from '@latchkey/raft';
 import { LogStoreError, type CheckpointStore, type LogStore, type StateRow } from '@latchkey/replica';
 import { createDatabase, queryOnce, restartPostgres, useOwnPostgres } from '../../../test/support/postgres.js';
+import { SHORT_TIMEOUT_MS } from '../../../test/support/stalls.js';
 import { TcpProxy } from '../../../test/support/tcp-proxy.js';
 import { CreateCheckpoint1764500000000 } from './migrations/1764500000000-create-checkpoint.js';
 import { MAX_OPEN_VIEWS, PostgresCheckpointStore } from './postgres-checkpoint-store.js';
@@ -21,7 +22,6 @@ const MANY_ANSWERS = 30;
 const PERSISTS_WHILE_LOCKED = 20;
 const VIEWED_ROWS = 2_000;
 const PAGE_BYTES = 1_000;
-const SHORT_IDLE_MS = 500;
 
 const opened: LogStore[] = [];
 
@@ -247,7 +247,7 @@ describe('views', () => {
   it('are ended by the server when idle, so that vacuum can proceed, and then fail as unavailable', async () => {
     const url = await createDatabase();
     const logStore = new PostgresLogStore({ ...IDENTITY, url });
-    const checkpoints = new PostgresCheckpointStore(logStore, SHORT_IDLE_MS);
+    const checkpoints = new PostgresCheckpointStore(logStore, SHORT_TIMEOUT_MS);
     logStore.setCompanions(checkpoints);
     opened.push(logStore);
     await logStore.load();
@@ -256,8 +256,8 @@ describe('views', () => {
     await checkpoints.save({ meta: meta(1), changes: [rows] });
     const view = await checkpoints.openView();
     await view?.nextPage(PAGE_BYTES);
-    const sessions = `SELECT 1 FROM pg_stat_activity WHERE application_name = 'latchkey n1 view'`;
-    while ((await queryOnce(url, sessions)).length > 0);
+    const sessions = `SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'latchkey n1 view'`;
+    await expect.poll(() => queryOnce(url, sessions)).toEqual([]);
     const readOn = async () => {
       while ((await view?.nextPage(PAGE_BYTES)) !== null);
     };
@@ -352,7 +352,7 @@ describe('closing', () => {
       if (outcome.status === 'rejected') expect(outcome.reason).toBeInstanceOf(LogStoreError);
     }
     const sessions = `SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()`;
-    while ((await queryOnce(url, sessions)).length > 0);
+    await expect.poll(() => queryOnce(url, sessions)).toEqual([]);
     expect(() => checkpoints.save({ meta: meta(5), changes: [] })).toThrow(/closed/);
   });
 });

@@ -9,6 +9,7 @@ import {
   urlOfDatabase,
   useOwnPostgres,
 } from '../../../test/support/postgres.js';
+import { SHORT_TIMEOUT_MS } from '../../../test/support/stalls.js';
 import { TcpProxy } from '../../../test/support/tcp-proxy.js';
 import {
   append,
@@ -22,9 +23,6 @@ import {
 } from './test-support/log-stores.js';
 
 useOwnPostgres();
-
-/** Long enough for a write that nothing holds up. */
-const SHORT_PERSIST_TIMEOUT_MS = 1_000;
 
 describe('database that cannot be reached', () => {
   it('says that the password is wrong, and never tells the password', async () => {
@@ -122,7 +120,7 @@ describe('connection lost while a batch is written, FAILURE-MODES 27', () => {
 describe('write that the server does not answer, FAILURE-MODES 30', () => {
   it('times out with an unknown outcome; a load waits for the old session to finish, and reads its write', async () => {
     const url = await createDatabase();
-    const store = storeAt(url, { nodeId: N1, clusterId: CLUSTER, persistTimeoutMs: SHORT_PERSIST_TIMEOUT_MS });
+    const store = storeAt(url, { nodeId: N1, clusterId: CLUSTER, persistTimeoutMs: SHORT_TIMEOUT_MS });
     await store.load();
     await store.persist(append(command(1)));
     const client = new Client({ connectionString: url });

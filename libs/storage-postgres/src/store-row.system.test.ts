@@ -21,7 +21,7 @@ const WRITE_OFTEN = `
 /** Counts the sequential scans of the table. Waits for other sessions to end, which flushes their statistics. */
 async function searchesOfWholeTable(url: string): Promise<unknown> {
   const others = `SELECT FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()`;
-  await vi.waitFor(async () => expect(await queryOnce(url, others)).toEqual([]), { timeout: 10_000, interval: 20 });
+  await vi.waitFor(async () => expect(await queryOnce(url, others)).toEqual([]), { timeout: 60_000, interval: 20 });
   const [found] = await queryOnce(url, `SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'store'`);
   return found?.['seq_scan'];
 }

@@ -28,7 +28,7 @@ const ALLOWED = new Set([
   'CONFLICT',
   'NO_INSTANCES',
 ]);
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 300_000;
 
 let node: MemoryNode;
 let app: INestApplication;

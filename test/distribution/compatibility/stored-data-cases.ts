@@ -3,6 +3,7 @@ import { connect } from '@latchkey/sdk';
 import { ROOT } from '../../repo/rules/source-files.js';
 import { queryOnce } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 import { isAtLeast } from '../releases.js';
 import { keyValueSettings } from './build-stores.js';
@@ -18,6 +19,7 @@ const CALLS_AT_ONCE = 16;
 async function startOn(fixtures: Fixtures): Promise<ServerCluster> {
   const storage = fixtures.has('n1.sql') ? 'postgres' : 'embedded';
   const settings = {
+    ...STEADY_LEADER,
     LATCHKEY_CLUSTER_ID: fixtures.json<{ clusterId: string }>('cluster.json').clusterId,
     ...(fixtures.has('encryption-keys') ? { LATCHKEY_ENCRYPTION_KEYS: fixtures.text('encryption-keys').trim() } : {}),
     ...(KEY_VALUE_CLUSTERS.includes(fixtures) ? keyValueSettings(ROOT) : {}),

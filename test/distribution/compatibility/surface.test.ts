@@ -7,6 +7,7 @@ import { Environment } from '../../../apps/server/src/settings/environment.js';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 import { ROOT } from '../../repo/rules/source-files.js';
 import { RELEASE_0_1, RELEASE_0_2, RELEASES, RELEASES_SINCE_0_2 } from './fixture.js';
@@ -27,7 +28,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
 const harmful = (breaks: readonly string[]): string[] => breaks.filter((problem) => !(problem in HARMLESS));
 
 async function startCluster(size: number): Promise<ServerCluster> {
-  const settings = { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
+  const settings = { ...STEADY_LEADER, LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
   const cluster = await ServerCluster.start({ size, storage: 'memory', settings });
   await waitFor(
     'the newest cluster version',

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packedTarballs, ROOT } from '../../support/package-install.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { SHORT_TTL_MS } from '../../support/stalls.js';
 
 /** Holds a lock while the event loop is blocked for longer than the session's TTL, which only a working heartbeat thread survives. */
 const SCENARIO = `
@@ -12,12 +13,12 @@ import { connect, LockHeldError } from '@latchkey/sdk';
 
 export async function scenario(name: string): Promise<object> {
   const endpoints = [process.env.ENDPOINT!];
-  const holder = await connect({ endpoints, sessionTtlMs: 3_000 });
+  const holder = await connect({ endpoints, sessionTtlMs: ${SHORT_TTL_MS} });
   const other = await connect({ endpoints });
   try {
     await holder.config(name).set('limits', { max: [100] });
     const lock = await holder.lock(name).acquire();
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5_000);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${SHORT_TTL_MS + 2_000});
     lock.assertHeld();
     const refusal = await other.lock(name).acquire({ waitMs: 1 }).catch((error: unknown) => error);
     const limits = (await other.config(name).get('limits'))?.value;

@@ -174,7 +174,7 @@ export function testPrograms(for02: typeof CURRENT, for06: typeof CURRENT): void
       isOpen = true;
       await using next = await sdk.connect({ endpoints: cluster.endpoints });
       await next.cron(name, '@yearly', batch, CATCH_UP);
-      await expect.poll(() => done.size, { timeout: 10_000 }).toBe(20);
+      await expect.poll(() => done.size).toBe(20);
     });
 
     it('saves no checkpoint of a partition past an item that met the closed pool', async ({ expect }) => {

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 import { isAtLeast } from '../releases.js';
 import { importReleasedSdk, type Release } from './released-build.js';
@@ -18,7 +19,7 @@ export function testReleasedSdk(releases: readonly Release[]): void {
     beforeAll(async () => {
       cluster = await ServerCluster.start({
         storage: 'embedded',
-        settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() },
+        settings: { ...STEADY_LEADER, LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() },
       });
       client = await sdk.connect({ endpoints: cluster.endpoints, ...PATIENT });
       other = await sdk.connect({ endpoints: [cluster.url(await cluster.follower())], ...PATIENT });

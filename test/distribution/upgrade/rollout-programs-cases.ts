@@ -115,8 +115,8 @@ export function testPrograms(for03: Build, for04: Build): void {
     });
 
     it('passes --check with an apply that outlasts the instance timeout', async () => {
-      const config = await serve({ apply: ({ max }) => max === 2 && delay(3_000), hookTimeoutMs: 60_000 });
-      expect(await set(config, '--check --instance-timeout 2s')).toMatchObject({ code: 0 });
+      const config = await serve({ apply: ({ max }) => max === 2 && delay(4_000), hookTimeoutMs: 60_000 });
+      expect(await set(config, '--check --instance-timeout 3s')).toMatchObject({ code: 0 });
     });
   });
 

@@ -1,11 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Grant, IssuedToken } from '@latchkey/contracts';
 import { connect, PermissionDeniedError, UnauthenticatedError, type Latchkey } from '@latchkey/sdk';
+import { SHORT_TTL_MS, STEADY_LEADER } from '../../support/stalls.js';
 import { LONG_MS, PATIENT, StockClient } from '../socket-api/stock-client.js';
 import { SecuredCluster } from '../../support/secured-cluster.js';
 
-/** The worker must reconnect within it, also on a busy machine. */
-const SESSION_TTL_MS = 3_000;
 /** Only the built SDK has a worker file that Node can load. */
 const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
 const APP: readonly Grant[] = [
@@ -15,7 +14,7 @@ const APP: readonly Grant[] = [
 
 let cluster: SecuredCluster;
 beforeAll(async () => {
-  cluster = await SecuredCluster.start();
+  cluster = await SecuredCluster.start({ settings: STEADY_LEADER });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -63,7 +62,7 @@ describe('setToken', () => {
     const built = (await import(/* @vite-ignore */ BUILT_SDK)) as { connect: typeof connect };
     const old = await cluster.issue('rotating', APP);
     const { endpoints } = cluster.nodes;
-    await using client = await built.connect({ endpoints, token: old.token, sessionTtlMs: SESSION_TTL_MS });
+    await using client = await built.connect({ endpoints, token: old.token, sessionTtlMs: SHORT_TTL_MS });
     const lock = await client.lock('jobs/rotating').acquire();
     const changes = client.config('app').watch('rotating');
     await changes.opened;
@@ -72,7 +71,7 @@ describe('setToken', () => {
     await client.setToken((await cluster.admin<IssuedToken>('POST', `/v1/auth/tokens/${old.id}/rotate`)).token);
     await cluster.revoke(old);
     // Only the worker can renew during this stall.
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.5 * SESSION_TTL_MS);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.5 * SHORT_TTL_MS);
 
     lock.assertHeld();
     expect(await cluster.admin('GET', '/v1/locks/jobs%2Frotating')).toMatchObject({

@@ -8,6 +8,7 @@ import { Load } from '../../support/load.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { PATIENT_CLIENT, STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 
 /** What needs no cluster must ask none. */
@@ -15,7 +16,6 @@ const NOWHERE = ['http://127.0.0.1:9'];
 const WRITERS = 4;
 const WRITES_BEFORE_BACKUP = 400;
 const SESSION_TTL_MS = 60_000;
-const REQUEST_TIMEOUT_MS = 20_000;
 /** How far a restore raises every revision; see docs/reference/backups.md. */
 const STEP = 2 ** 40;
 /** Bits of the file that are flipped in the test with real processes; every one is tried in libs/backup. */
@@ -69,7 +69,7 @@ let sessionLease: string;
 beforeAll(async () => {
   directory = scratchDirectory();
   file = join(directory, 'cluster.backup');
-  old = await ServerCluster.start();
+  old = await ServerCluster.start({ settings: STEADY_LEADER });
   oldClient = await clientOf(old);
   await oldClient.config('payments').set('limits/max', 100);
   await oldClient.config('payments').set('limits/max', 200, { comment: 'doubled' });
@@ -80,7 +80,7 @@ beforeAll(async () => {
   sessionLease = holder?.lease ?? '';
 
   const load = new PairLoad(oldClient);
-  await waitFor('some load', () => (load.count >= WRITES_BEFORE_BACKUP ? true : null), REQUEST_TIMEOUT_MS);
+  await waitFor('some load', () => (load.count >= WRITES_BEFORE_BACKUP ? true : null));
   before = [...load.acknowledged];
   // Not the leader, which would have had everything anyway.
   const { code, stdout, stderr } = await runCli([old.url(await old.follower())], ['backup', file, '--json']);
@@ -100,7 +100,7 @@ afterAll(async () => {
 });
 
 const clientOf = (cluster: ServerCluster): Promise<Latchkey> =>
-  connect({ endpoints: cluster.endpoints, sessionTtlMs: SESSION_TTL_MS, requestTimeoutMs: REQUEST_TIMEOUT_MS });
+  connect({ endpoints: cluster.endpoints, ...PATIENT_CLIENT });
 
 const restoreArguments = (cluster: ServerCluster, id: string, clusterId: string, from = file): string[] => [
   ...['restore', from, '--node-id', id, '--cluster-id', clusterId],
@@ -109,7 +109,7 @@ const restoreArguments = (cluster: ServerCluster, id: string, clusterId: string,
 
 /** @returns a cluster of three whose databases were restored; it does not run yet */
 async function restoredCluster(clusterId: string): Promise<ServerCluster> {
-  const cluster = await ServerCluster.prepare({ settings: { LATCHKEY_CLUSTER_ID: clusterId } });
+  const cluster = await ServerCluster.prepare({ settings: { ...STEADY_LEADER, LATCHKEY_CLUSTER_ID: clusterId } });
   for (const id of cluster.ids) {
     const { code, stderr } = await runCli(NOWHERE, restoreArguments(cluster, id, clusterId));
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });

@@ -6,14 +6,13 @@ import { CLI_ENTRY, run, runProcess, start } from '../../support/cli.js';
 import type { Ended } from '../../support/launcher/program.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
-
-const SHORT_TTL = '1s';
+import { SHORT_TTL_MS, STEADY_LEADER } from '../../support/stalls.js';
 
 describe('latchkey on a cluster', () => {
   let cluster: ServerCluster;
   let environment: Readonly<Record<string, string>>;
   beforeAll(async () => {
-    cluster = await ServerCluster.start({ storage: 'memory' });
+    cluster = await ServerCluster.start({ storage: 'memory', settings: STEADY_LEADER });
     environment = { LATCHKEY_ENDPOINTS: cluster.endpoints.join(',') };
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
@@ -128,7 +127,7 @@ describe('latchkey on a cluster', () => {
       'lock',
       'lost',
       '--ttl',
-      SHORT_TTL,
+      `${SHORT_TTL_MS}ms`,
       '--',
       'sh',
       '-c',

@@ -6,6 +6,7 @@ import { hasVariable, listProcesses } from '../../../apps/cli/src/command-runner
 import { identityOf } from '../../../apps/cli/src/supervisor/process-identity.js';
 import { LATCHKEY, startShell, type Shell } from '../../support/shell.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { SHORT_TTL_MS } from '../../support/stalls.js';
 
 let cluster: ServerCluster;
 let client: Latchkey;
@@ -68,7 +69,7 @@ describe.each([true, false])('latchkey lock (terminal: %s)', (pty) => {
     const worker = await workerOf(shell);
     await shell.shows(/remaining processes/);
     process.kill(await wrapperOf(shell), 'SIGKILL');
-    await vi.waitFor(() => expect(identityOf(worker)).toBeNull(), { timeout: 20_000 });
+    await expect.poll(() => identityOf(worker)).toBeNull();
   });
 });
 
@@ -79,7 +80,7 @@ describe('latchkey lock in an interactive shell', () => {
     name = crypto.randomUUID();
     const shell = startShell('exec sh -i', { pty: true, endpoints: cluster.endpoints });
     const script = 'echo worker: $$ >/dev/tty; read a </dev/tty; echo got $a';
-    shell.type(`${LATCHKEY} lock ${name} --ttl 3s --kill-after 100ms -- sh -c '${script}'\n`);
+    shell.type(`${LATCHKEY} lock ${name} --ttl ${SHORT_TTL_MS}ms --kill-after 100ms -- sh -c '${script}'\n`);
     const worker = await workerOf(shell);
     shell.type('\x1a');
     await shell.shows(/Stopped/);
@@ -88,7 +89,9 @@ describe('latchkey lock in an interactive shell', () => {
 
   it('keeps the lock past its TTL after Ctrl-Z, and prompts on /dev/tty after fg', async () => {
     const { shell } = await suspended();
-    await expect(client.lock(name).acquire({ waitMs: 4_000 })).rejects.toMatchObject({ code: 'LOCK_WAIT_TIMEOUT' });
+    await expect(client.lock(name).acquire({ waitMs: SHORT_TTL_MS + 1_000 })).rejects.toMatchObject({
+      code: 'LOCK_WAIT_TIMEOUT',
+    });
     shell.type('fg; exit\nsecret\n');
     expect(await shell.ended).toEqual({ code: 0, output: expect.stringContaining('got secret') });
     expect(await holders()).toBe(0);

@@ -10,6 +10,7 @@ import type { Ended } from '../../support/launcher/program.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { LATCHKEY, startShell } from '../../support/shell.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 
 /** No test waits for these to pass. */
 const PATIENT = '--instance-timeout 1m';
@@ -24,7 +25,7 @@ const file = join(scratchDirectory(), 'input.json');
 let cluster: ServerCluster;
 let clients: readonly [Latchkey, Latchkey];
 beforeAll(async () => {
-  const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 1).toString('base64')}` };
+  const settings = { ...STEADY_LEADER, LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 1).toString('base64')}` };
   cluster = await ServerCluster.start({ storage: 'memory', settings });
   const instance = (zone: string): Promise<Latchkey> =>
     connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000, clientName: `app-${zone}`, labels: { zone } });

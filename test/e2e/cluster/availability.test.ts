@@ -1,6 +1,7 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { PATIENT_CLIENT } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 
 describe('three real nodes on Postgres', { tags: ['postgres'] }, () => checkCluster('postgres'));
@@ -12,7 +13,7 @@ function checkCluster(storage: 'postgres' | 'embedded'): void {
 
   beforeAll(async () => {
     cluster = await ServerCluster.start({ storage });
-    client = await connect({ endpoints: cluster.endpoints });
+    client = await connect({ endpoints: cluster.endpoints, ...PATIENT_CLIENT });
   });
   afterAll(async () => {
     await client.close();

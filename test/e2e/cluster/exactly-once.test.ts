@@ -1,6 +1,7 @@
 import { connect } from '@latchkey/sdk';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../libs/raft/src/random-source.js';
+import { PATIENT_CLIENT } from '../../support/stalls.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 
@@ -13,7 +14,7 @@ describe('exactly once', () => {
   it('puts once for each call although replies are lost and repeated through other nodes', async () => {
     await using cluster = await ServerCluster.start({ storage: 'memory' });
     const wires = await Promise.all(cluster.ids.map((id) => TcpProxy.to(cluster.clientPort(id))));
-    const client = await connect({ endpoints: wires.map(({ url }) => url), requestTimeoutMs: 20_000 });
+    const client = await connect({ endpoints: wires.map(({ url }) => url), ...PATIENT_CLIENT });
     const random = seededRandom(SEED, 'lost replies');
     for (const wire of wires) wire.loseReplies(() => random() < LOST_REPLY_SHARE);
     try {

@@ -3,6 +3,7 @@ import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RecordedLoad } from '../../support/recorded-load.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const CLIENTS = 4;
@@ -14,7 +15,7 @@ describe('fail-over under load', () => {
   let cluster: ServerCluster;
 
   beforeAll(async () => {
-    cluster = await ServerCluster.start();
+    cluster = await ServerCluster.start({ settings: STEADY_LEADER });
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -1,6 +1,7 @@
 // @module-tag posix
 import { describe, expect, it } from 'vitest';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 import { WriteLoad } from '../../support/write-load.js';
 
@@ -9,7 +10,7 @@ const HTTP_WRITERS = 16;
 
 describe('a leader that is told to stop', () => {
   it('hands over first: no write fails, and nobody waits for an election timeout', async () => {
-    await using cluster = await ServerCluster.start();
+    await using cluster = await ServerCluster.start({ settings: STEADY_LEADER });
     const load = await WriteLoad.start(cluster.endpoints);
     await waitFor('writes before', () => (load.count >= WRITES_AROUND_THE_STOP ? true : null));
 
@@ -34,7 +35,7 @@ describe('a leader that is told to stop', () => {
   });
 
   it('answers the requests over HTTP that are under way, which nobody repeats', async () => {
-    await using cluster = await ServerCluster.start();
+    await using cluster = await ServerCluster.start({ settings: STEADY_LEADER });
     const leader = await cluster.leader();
     const statuses: number[] = [];
     const writers = Array.from({ length: HTTP_WRITERS }, async (_, writer) => {
@@ -56,7 +57,7 @@ describe('a leader that is told to stop', () => {
   });
 
   it('ends at once when all nodes are stopped together', async () => {
-    await using cluster = await ServerCluster.start();
+    await using cluster = await ServerCluster.start({ settings: STEADY_LEADER });
     expect(await Promise.all(cluster.ids.map((id) => cluster.stop(id)))).toEqual([0, 0, 0]);
     // Nobody waits for a successor that cannot come.
     for (const id of cluster.ids) expect(cluster.output(id)).not.toContain('no voter took over within');

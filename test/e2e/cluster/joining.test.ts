@@ -2,9 +2,10 @@ import { expect, it } from 'vitest';
 import { runCli, start } from '../../support/cli.js';
 import { runDoctor } from '../../support/doctor.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 
 it('promotes a node that starts late, and doctor counts only the promoted', async () => {
-  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings: STEADY_LEADER });
   const endpoints = [cluster.url('n1')];
   const latchkey = (...args: string[]) => runCli(endpoints, args);
   const report = async () => (await latchkey('doctor')).stdout;

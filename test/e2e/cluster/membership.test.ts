@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import type { Ended } from '../../support/launcher/program.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 import { WriteLoad } from '../../support/write-load.js';
 
@@ -19,7 +20,9 @@ describe('members that come and go while the cluster is written to', () => {
   let cluster: ServerCluster;
   let load: WriteLoad;
   beforeAll(async () => {
-    cluster = await ServerCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) } });
+    cluster = await ServerCluster.start({
+      settings: { ...STEADY_LEADER, LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) },
+    });
     load = await WriteLoad.start(cluster.endpoints, { pauseMs: PAUSE_MS });
     await waitFor('a log that is compacted', () => (load.count >= WRITES ? true : null));
   });
@@ -49,7 +52,7 @@ describe('members that come and go while the cluster is written to', () => {
       code: UNAVAILABLE_EXIT_CODE,
       stderr: expect.stringMatching(/n9 has never connected .* http:\/\/127.0.0.1:1,/),
     });
-    expect(load.count).toBeGreaterThan(before + WRITES);
+    await expect.poll(() => load.count).toBeGreaterThan(before + WRITES);
     expect(await latchkey('member', 'remove', 'n9')).toMatchObject({ code: 0 });
     expect(await latchkey('member', 'remove', 'n9')).toMatchObject({ code: NOT_FOUND_EXIT_CODE });
     expect(await roles()).toEqual(['n1 voter', 'n2 voter', 'n3 voter']);

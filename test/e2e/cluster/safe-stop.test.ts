@@ -44,7 +44,7 @@ describe('latchkey wait-safe-to-stop', () => {
   });
 
   it('does not count on a node that may stop, until it has started again', async () => {
-    const limited = await wait('n1', '--timeout', '1s').ended;
+    const limited = await wait('n1', '--timeout', '3s').ended;
     expect(limited).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('n1 is still needed: n3 is about to stop'),

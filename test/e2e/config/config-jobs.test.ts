@@ -29,7 +29,7 @@ it('checks values in a child process, as it does in the node', async () => {
   await expect(config.set('map', { a: 1 })).rejects.toMatchObject({ violations: [{ rule: 'dependentRequired' }] });
 });
 
-it('finishes an export and a small import while a large import runs', { timeout: 180_000 }, async () => {
+it('finishes an export and a small import while a large import runs', async () => {
   const config = latchkey.config('files');
   // Starts the process for small files.
   await config.import('a: 1', { format: 'yaml' });

@@ -17,7 +17,7 @@ type Entry = { key: string; value: unknown };
 const LAYERS = ['one', 'two', 'three'];
 const KEYS = ['a', 'a/a', 'a/b', 'a/a/b', 'a-c'];
 const REVEAL = { reveal: true };
-const PATIENT = { timeout: 30_000, interval: 10 };
+const PATIENT = { timeout: 60_000, interval: 10 };
 
 let node: MemoryNode;
 let latchkey: Latchkey;

@@ -9,7 +9,7 @@ import { scratchDirectory } from '../../support/scratch.js';
 
 const folder = scratchDirectory();
 
-const eventually = (read: () => unknown) => expect.poll(read, { timeout: 30_000, interval: 10 });
+const eventually = (read: () => unknown) => expect.poll(read, { interval: 10 });
 
 class Limits {
   @IsInt()

@@ -3,7 +3,7 @@ import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { launchChromium } from '../../support/launch-chromium.js';
 
-export const PATIENT = { timeout: 30_000 };
+export const PATIENT = { timeout: 60_000 };
 /** Would load an image and run a script if a page took it for HTML. */
 export const MARKUP = '<img src=x onerror=alert(1)>';
 
@@ -31,6 +31,7 @@ export class Dashboard {
 
   static async open(url: string, ...allowedFailures: RegExp[]): Promise<Dashboard> {
     const page = await browser.newPage({ reducedMotion: 'reduce' });
+    page.setDefaultTimeout(PATIENT.timeout);
     const problems: string[] = [];
     // The plan of a draft may learn of a concurrent change before the page's next poll does.
     allowedFailures.push(/(409|412).*\/-\/plan$/);

@@ -4,10 +4,9 @@ import type * as Sdk from '@latchkey/sdk';
 import { connect as connectHere } from '@latchkey/sdk';
 import { runCli } from '../../support/cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { PATIENT_CLIENT, SHORT_TIMEOUT_MS, SHORT_TTL_MS } from '../../support/stalls.js';
 
-/** The worker must start and connect within it, also on a busy machine. */
-const SESSION_TTL_MS = 2_500;
-const STALL_MS = 3 * SESSION_TTL_MS;
+const STALL_MS = 3 * SHORT_TTL_MS;
 /** The built SDK: only there is the worker's file one that Node can load. */
 const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
 
@@ -15,8 +14,8 @@ describe('heartbeat from a worker thread', () => {
   it('keeps the lock of a process whose event loop stands still for three times the TTL', async () => {
     const { connect } = (await import(/* @vite-ignore */ BUILT_SDK)) as typeof Sdk;
     await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
-    const holder = await connect({ endpoints: cluster.endpoints, sessionTtlMs: SESSION_TTL_MS });
-    const other = await connect({ endpoints: cluster.endpoints });
+    const holder = await connect({ endpoints: cluster.endpoints, sessionTtlMs: SHORT_TTL_MS });
+    const other = await connect({ endpoints: cluster.endpoints, ...PATIENT_CLIENT });
     try {
       expect((await holder.status()).heartbeat).toBe('worker');
       const lock = await holder.lock('stalled').acquire();
@@ -38,8 +37,8 @@ describe('a leader whose main thread hangs', () => {
     const script = `
       import { readFileSync } from 'node:fs';
       import { connect } from '${BUILT_SDK}';
-      const client = await connect(${JSON.stringify({ ...options, clientName: 'hung', sessionTtlMs: SESSION_TTL_MS })});
-      await client.lease({ ttlMs: ${SESSION_TTL_MS} });
+      const client = await connect(${JSON.stringify({ ...options, clientName: 'hung', sessionTtlMs: SHORT_TTL_MS })});
+      await client.lease({ ttlMs: ${SHORT_TTL_MS} });
       const leadership = await client.election('boss').campaign('hung');
       console.log('leading');
       readFileSync(0);
@@ -70,7 +69,7 @@ describe('a leader whose main thread hangs', () => {
   it('prints nothing under --no-warnings', async () => {
     await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
     const { endpoints } = cluster;
-    const leader = await startHungLeader({ endpoints, maxStallMs: 1_000 }, ['--no-warnings']);
+    const leader = await startHungLeader({ endpoints, maxStallMs: SHORT_TIMEOUT_MS }, ['--no-warnings']);
     await using other = await connectHere({ endpoints });
     await other.election('boss').campaign('other', { waitMs: 30_000 });
     expect(leader.stderr).toBe('');
@@ -79,7 +78,7 @@ describe('a leader whose main thread hangs', () => {
   it('loses all its leases after maxStallMs, knows that on waking, and works again', async () => {
     await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
     const { endpoints } = cluster;
-    const leader = await startHungLeader({ endpoints, maxStallMs: 1_000 });
+    const leader = await startHungLeader({ endpoints, maxStallMs: SHORT_TIMEOUT_MS });
     await using other = await connectHere({ endpoints });
     await other.election('boss').campaign('other', { waitMs: 30_000 });
     expect(leader.stderr).toContain('exceeds maxStallMs');

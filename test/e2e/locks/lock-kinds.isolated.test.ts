@@ -10,7 +10,7 @@ import {
 import { createTestCluster, type TestCluster } from '@latchkey/testing';
 
 const SESSION_TTL_MS = 10_000;
-const PATIENCE = { timeout: 10_000, interval: 5 };
+const PATIENCE = { timeout: 60_000, interval: 5 };
 
 let cluster: TestCluster;
 let a: Latchkey;

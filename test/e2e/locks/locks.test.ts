@@ -1,11 +1,12 @@
+import { setTimeout } from 'node:timers/promises';
 import { connect, LockHeldError, LockNotHeldError, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SHORT_TTL_MS, STEADY_LEADER } from '../../support/stalls.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const WAITERS = 8;
-const SHORT_TTL_MS = 1_000;
 
 describe('locks on a real cluster', () => {
   let cluster: ServerCluster;
@@ -19,7 +20,7 @@ describe('locks on a real cluster', () => {
   const queueLength = async (client: Latchkey, name: string) => (await client.lock(name).inspect()).queue.length;
 
   beforeAll(async () => {
-    cluster = await ServerCluster.start({ storage: 'embedded' });
+    cluster = await ServerCluster.start({ storage: 'embedded', settings: STEADY_LEADER });
   });
   afterAll(async () => {
     await Promise.all(clients.map((client) => client.close()));
@@ -83,12 +84,15 @@ describe('locks on a real cluster', () => {
     const acquiring = next
       .lock('handover')
       .acquire()
-      .then((nextLock) => ({ nextLock, wasAborted: lock.signal.aborted }));
+      .then((nextLock) => ({ nextLock, remainingMs: lock.remainingMs }));
     await waitFor('the next one in the queue', async () => ((await queueLength(next, 'handover')) === 1 ? true : null));
 
     wire.blackhole();
-    const { nextLock, wasAborted } = await acquiring;
-    expect(wasAborted).toBe(true);
+    const { nextLock, remainingMs } = await acquiring;
+    expect(remainingMs).toBe(0);
+    // A stalled process may read the grant before it runs its overdue timers.
+    await setTimeout(1);
+    expect(lock.signal.aborted).toBe(true);
     expect(() => lock.assertHeld()).toThrow();
     expect(nextLock.fencingToken).toBeGreaterThan(lock.fencingToken);
     await nextLock.release();

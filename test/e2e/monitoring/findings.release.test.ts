@@ -94,7 +94,7 @@ describe('latchkey doctor', () => {
     cluster.startNode('n2');
     for (const command of ['status', 'doctor'])
       await expect
-        .poll(async () => Object.values(await runCli(cluster.endpoints, [command])).join(), { timeout: 30_000 })
+        .poll(async () => Object.values(await runCli(cluster.endpoints, [command])).join())
         .toContain('n2 lost data and cannot vote');
   });
 

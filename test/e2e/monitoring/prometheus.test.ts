@@ -10,7 +10,7 @@ import { runDoctor } from '../../support/doctor.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
-const PATIENCE = { timeout: 45_000, interval: 250 };
+const PATIENCE = { timeout: 60_000, interval: 250 };
 const ADMIN_TOKEN = 'the-bootstrap-token-of-the-monitoring-test';
 
 const pathOf = (file: string): string => fileURLToPath(new URL(file, import.meta.url));

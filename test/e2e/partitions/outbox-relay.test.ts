@@ -6,11 +6,11 @@ import { FENCE_TABLE_SQL } from '@latchkey/sdk';
 import { Program } from '../../support/launcher/program.js';
 import { createDatabase } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { SHORT_TTL_MS } from '../../support/stalls.js';
 
 const RELAY = fileURLToPath(new URL('./relay.mjs', import.meta.url));
 const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
 const BUCKETS = 6;
-const SESSION_TTL_MS = 2_000;
 const PRODUCE_EVERY_MS = 50;
 /** `delivered` has no unique key, so a row that is relayed twice shows. */
 const SCHEMA = `${FENCE_TABLE_SQL};
@@ -21,7 +21,7 @@ const NOT_ONCE = `SELECT id, count(delivered.id) FROM outbox LEFT JOIN delivered
   GROUP BY id HAVING count(delivered.id) <> 1`;
 
 async function startRelay(endpoints: readonly string[], databaseUrl: string): Promise<Program> {
-  const options = { sdkUrl: BUILT_SDK, endpoints, databaseUrl, count: BUCKETS, sessionTtlMs: SESSION_TTL_MS };
+  const options = { sdkUrl: BUILT_SDK, endpoints, databaseUrl, count: BUCKETS, sessionTtlMs: SHORT_TTL_MS };
   const relay = Program.node([RELAY, JSON.stringify(options)]);
   onTestFinished(async () => void (await relay.stop('SIGKILL')));
   await relay.printed(/ready/);
@@ -38,7 +38,7 @@ async function signalAt(
 }
 
 it('relays each row of an outbox once through kills, a deploy and a long pause', { tags: ['postgres'] }, async () => {
-  const cluster = await ServerCluster.start({ storage: 'embedded' });
+  const cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   const databaseUrl = await createDatabase();
   const sql = new Client({ connectionString: databaseUrl });

@@ -4,6 +4,7 @@ import type { RolloutSummary } from '@latchkey/contracts';
 import { runCli } from '../../support/cli.js';
 import { Program, type Ended } from '../../support/launcher/program.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { SHORT_TTL_MS, STEADY_LEADER } from '../../support/stalls.js';
 
 const INSTANCE = fileURLToPath(new URL('./instance.mjs', import.meta.url));
 const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
@@ -11,7 +12,7 @@ const ROLL_OUT = ['--rollout', '1,100%', '--bake', '100ms', '--instance-timeout'
 
 let cluster: ServerCluster;
 beforeAll(async () => {
-  cluster = await ServerCluster.start({ storage: 'embedded' });
+  cluster = await ServerCluster.start({ storage: 'embedded', settings: STEADY_LEADER });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -49,10 +50,10 @@ const applied = (fleet: readonly Program[]): string[] =>
 
 describe('a roll-out with real nodes, instances and the command line', () => {
   it('aborts a change that crashes its canary, and no other instance sees it', async () => {
-    const fleet = await startFleet('crashing', 3_000);
+    const fleet = await startFleet('crashing', SHORT_TTL_MS);
     const command = setMax('crashing', 5_000, ROLL_OUT);
     const canary = await Promise.race(fleet.map((instance) => instance.ended.then(() => instance)));
-    const restarted = await startInstance('crashing', 3_000);
+    const restarted = await startInstance('crashing', SHORT_TTL_MS);
 
     const { code, stdout, stderr } = await command;
     expect(code).toBe(10);

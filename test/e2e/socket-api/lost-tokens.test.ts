@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { httpCall } from '../../distribution/compatibility/http-call.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 import { LONG_MS, PATIENT, StockClient } from './stock-client.js';
 
 let cluster: ServerCluster;
 beforeAll(async () => {
-  cluster = await ServerCluster.start({ storage: 'memory' });
+  cluster = await ServerCluster.start({ storage: 'memory', settings: STEADY_LEADER });
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -5,7 +5,7 @@ import type { ErrorBody } from '@latchkey/contracts';
 type Json = Record<string, unknown>;
 type Acknowledgement = { readonly ok: boolean; readonly result: Json; readonly error?: ErrorBody };
 
-export const PATIENT = { timeout: 30_000, interval: 10 };
+export const PATIENT = { timeout: 60_000, interval: 10 };
 export const LONG_MS = 600_000;
 
 /** An unmodified socket.io-client that records what it receives. It is closed when the test ends. */

@@ -8,14 +8,15 @@ import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { fillStore, FREQUENT_CHECKPOINTS, narrowLink } from './long-load.js';
 import { clientOf, PairProcess } from './pair.js';
 
-const TTL_MS = 2_000;
+/** Leaves a busy machine time for the takeover. test/simulator/short-sessions.system.test.ts checks a TTL of 2 s. */
+const TTL_MS = 5_000;
 
 async function call({ url }: PairProcess, method: string, path: string, body?: object) {
   const response = await fetch(`${url}/v1/${path}`, { method, body: body ? JSON.stringify(body) : null });
   return { status: response.status, ...((await response.json()) as { id: string; fencingToken: number }) };
 }
 
-it('keeps a lock with a TTL of 2 s through a crash and a longer load, and renews nothing that has ended', async () => {
+it('keeps a lock through a crash and a load that outlasts its TTL, and renews nothing that has ended', async () => {
   const database = await createManagedDatabase();
   const link = await narrowLink(database.url);
   const active = await PairProcess.start(database.url, FREQUENT_CHECKPOINTS);
@@ -36,7 +37,7 @@ it('keeps a lock with a TTL of 2 s through a crash and a longer load, and renews
   await call(active, 'DELETE', `leases/${revoked.id}`);
   await using client = await connect({ endpoints: [standby.url], sessionTtlMs: TTL_MS, requestTimeoutMs: 60_000 });
   const lock = await client.lock('held').acquire();
-  await using hasty = await connect({ endpoints: [standby.url], requestTimeoutMs: 2 * TTL_MS });
+  await using hasty = await connect({ endpoints: [standby.url], requestTimeoutMs: TTL_MS - 1_000 });
   await hasty.kv.put('k', 'before');
 
   await active.program.stop('SIGKILL');
@@ -55,7 +56,7 @@ it('keeps a lock with a TTL of 2 s through a crash and a longer load, and renews
   for (const lease of [old, recent]) expect(await renew(lease)).toMatchObject({ status: 200, lost: [] });
   expect(await socket.emitWithAck('lease:keepalive', old)).toMatchObject({ ok: true });
   const givenUp = hasty.kv.put('k', 'never').catch((error: unknown) => error);
-  expect(await Promise.race([...waiting, writes, sleep(3 * TTL_MS, 'all wait')])).toBe('all wait');
+  expect(await Promise.race([...waiting, writes, sleep(TTL_MS + 1_000, 'all wait')])).toBe('all wait');
   expect(await standby.statusOf('/readyz')).toBe(200);
   expect(await givenUp).toMatchObject({ code: 'UNAVAILABLE' });
   expect(standby.isActive).toBe(false);

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EventStreamReader } from '../../../apps/server/src/test-support/event-stream-reader.js';
 import { queryOnce } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { PATIENT_CLIENT } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 import { WriteLoad } from '../../support/write-load.js';
 
@@ -10,14 +11,13 @@ const SNAPSHOT_ENTRIES = 50;
 const WRITES = 400;
 /** Those since the last checkpoint, those kept for slow peers, and as many again while a checkpoint is being saved. */
 const MAX_STORED_ENTRIES = 4 * SNAPSHOT_ENTRIES;
-const SESSION_TTL_MS = 30_000;
 
 describe('a state that is saved every few entries', () => {
   let cluster: ServerCluster;
   let client: Latchkey;
   beforeAll(async () => {
     cluster = await ServerCluster.start({ settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES) } });
-    client = await connect({ endpoints: cluster.endpoints, sessionTtlMs: SESSION_TTL_MS, requestTimeoutMs: 20_000 });
+    client = await connect({ endpoints: cluster.endpoints, ...PATIENT_CLIENT });
   });
   afterAll(async () => {
     await client.close();

@@ -14,7 +14,8 @@ const FOLLOWS = '"role":"follower"';
 describe('a leader whose Postgres goes away and comes back, under load', () => {
   let cluster: DatabaseCluster;
   beforeAll(async () => {
-    cluster = await DatabaseCluster.start();
+    // A leader steps down after five of these, and gives its write up after ten. One test must act in between.
+    cluster = await DatabaseCluster.start({ settings: { LATCHKEY_ELECTION_TIMEOUT_MS: '1000' } });
     return () => cluster[Symbol.asyncDispose]();
   });
 

@@ -2,6 +2,7 @@ import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { queryOnce } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { PATIENT_CLIENT } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 
 /** Few, so that nearly all of the history is in a checkpoint. */
@@ -28,7 +29,7 @@ describe('history that nodes keep in their databases only', () => {
     cluster = await ServerCluster.start({
       settings: { LATCHKEY_SNAPSHOT_ENTRIES: String(SNAPSHOT_ENTRIES), LATCHKEY_HISTORY_MEMORY_BYTES: '0' },
     });
-    client = await connect({ endpoints: cluster.endpoints, requestTimeoutMs: 20_000 });
+    client = await connect({ endpoints: cluster.endpoints, ...PATIENT_CLIENT });
     for (let count = 0; count < WRITES; count += 1) {
       const value = `${count} ${LONG}`;
       const { revision } = await client.kv.put('written/a', value);

@@ -3,11 +3,10 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Variables } from '../../support/launcher/program.js';
 import { createDatabase } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { SHORT_TTL_MS } from '../../support/stalls.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
 const FENCED_EXIT_CODE = 4;
-/** Only for the session that must expire: on a busy machine, others could too. */
-const SHORT_TTL_MS = 3_000;
 const LONG_TTL_MS = 60_000;
 
 const startNode = (storage: 'postgres' | 'embedded', settings: Variables = {}) =>

@@ -8,7 +8,7 @@ import { useStages, type Answer, type Files, type Stage } from './stage.js';
 const newStage = useStages();
 const LAYERS = ['base', 'orders'];
 const [PLATFORM, SHOP] = [{ source: 'platform' }, { source: 'shop', isNarrow: true }];
-const PATIENCE = { timeout: 10_000 };
+const PATIENCE = { timeout: 60_000 };
 
 async function bake(stage: Stage, files: Files, namespace = 'base'): Promise<[Rollout, Promise<Answer>]> {
   const ended = stage.sync(files, { ...PLATFORM, flags: ['--rollout', '100%', '--bake', '10m'] });

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import type * as Sdk from '@latchkey/sdk';
 import { EXPIRED, TestAuthority } from '../../support/certificates.js';
 import { run } from '../../support/cli.js';
+import { SHORT_TIMEOUT_MS, SHORT_TTL_MS, STEADY_LEADER } from '../../support/stalls.js';
 import { InitializedCluster } from './initialized-cluster.js';
 
-const SESSION_TTL_MS = 3_000;
 /** The built SDK: only there can Node load the worker's file. */
 const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta.url).href;
 const sdk = (await import(/* @vite-ignore */ BUILT_SDK)) as typeof Sdk;
@@ -43,7 +43,11 @@ async function connect(options: Partial<Sdk.ConnectOptions>): Promise<Sdk.Latchk
 
 beforeAll(async () => {
   await succeed(`cert client billing --dir ${cluster.files.directory}`);
-  await cluster.start({ n3: { LATCHKEY_CLIENT_TLS_MODE: 'mutual' } });
+  await cluster.start({
+    n1: STEADY_LEADER,
+    n2: STEADY_LEADER,
+    n3: { ...STEADY_LEADER, LATCHKEY_CLIENT_TLS_MODE: 'mutual' },
+  });
 });
 
 afterAll(async () => {
@@ -63,13 +67,13 @@ describe('a cluster from latchkey init', () => {
     await succeed('auth cert map CN=billing --role admin');
     const holders = await Promise.all(
       [{}, { endpoints: [mutual], tls: billing() }, { endpoints: [mutual], tls: billing(), token: undefined }].map(
-        (options) => connect({ ...options, sessionTtlMs: SESSION_TTL_MS }),
+        (options) => connect({ ...options, sessionTtlMs: SHORT_TTL_MS }),
       ),
     );
     for (const holder of holders) expect((await holder.status()).heartbeat).toBe('worker');
     const locks = await Promise.all(holders.map((holder, at) => holder.lock(`stalled/${at}`).acquire()));
 
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * SESSION_TTL_MS);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2 * SHORT_TTL_MS);
 
     const other = await connect({});
     for (const [at, lock] of locks.entries()) {
@@ -143,7 +147,7 @@ describe('bad credentials', async () => {
     const tls = Object.entries(pem).filter(([, text]) => text !== '');
     const expected = { code, message: expect.stringMatching(message) };
     // An untrusted node is retried until the timeout, since it may be one of several. A refusal ends the call at once.
-    const requestTimeoutMs = code === 'UNAVAILABLE' ? 2_000 : 600_000;
+    const requestTimeoutMs = code === 'UNAVAILABLE' ? SHORT_TIMEOUT_MS : 600_000;
     const options = { token: given || undefined, tls: tls.length > 0 ? Object.fromEntries(tls) : undefined };
     await expect(connect({ ...options, endpoints: [endpoint], requestTimeoutMs })).rejects.toMatchObject(expected);
 

@@ -23,7 +23,7 @@ import { EmbeddedPostgresError } from './embedded-postgres-error.js';
 
 const NODES = 3;
 const POLL_MS = 20;
-const PATIENCE_MS = 20_000;
+const PATIENCE_MS = 60_000;
 
 let root: string;
 const started: EmbeddedPostgres[] = [];

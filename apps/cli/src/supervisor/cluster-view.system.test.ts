@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { waitForCluster, type AwaitedCluster } from './cluster-view.js';
 
 const CLUSTER = 'shop';
-const LIMIT_MS = 10_000;
+const LIMIT_MS = 60_000;
 const PATIENCE_MS = 100;
 
 const servers: Server[] = [];

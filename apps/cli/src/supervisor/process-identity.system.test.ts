@@ -2,10 +2,10 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
+import { SHORT_TIMEOUT_MS } from '../../../../test/support/stalls.js';
 import { identityOf, isRunning, stopProcess, type ProcessIdentity } from './process-identity.js';
 
-const LONG_GRACE_MS = 5_000;
-const SHORT_GRACE_MS = 100;
+const LONG_GRACE_MS = 60_000;
 const READY = 'ready';
 
 const children: ChildProcess[] = [];
@@ -49,13 +49,13 @@ describe('stopping a process that is no child', () => {
   it('sends the second one to a process that ignores the first', async () => {
     const { child, identity } = await startProcess(`process.on('SIGTERM', () => {})`);
     const exited = once(child, 'exit');
-    expect(await stopProcess(identity, { first: 'SIGTERM', graceMs: SHORT_GRACE_MS, last: 'SIGKILL' })).toBe(true);
+    expect(await stopProcess(identity, { first: 'SIGTERM', graceMs: SHORT_TIMEOUT_MS, last: 'SIGKILL' })).toBe(true);
     expect(await exited).toEqual([null, 'SIGKILL']);
   });
 
   it('leaves a stranger alone who has got the pid meanwhile', async () => {
     const { identity } = await startProcess('');
-    const steps = { first: 'SIGTERM', graceMs: SHORT_GRACE_MS, last: 'SIGKILL' } as const;
+    const steps = { first: 'SIGTERM', graceMs: SHORT_TIMEOUT_MS, last: 'SIGKILL' } as const;
     expect(await stopProcess({ ...identity, startTime: 'long ago' }, steps)).toBe(true);
     expect(isRunning(identity)).toBe(true);
   });

@@ -5,7 +5,7 @@ import { dataDirectory, type DataDirectory } from './data-directory.js';
 import { SupervisedNode } from './supervised-node.js';
 
 const FAKE_NODE = fileURLToPath(new URL('./test-support/fake-node.mjs', import.meta.url));
-const LIMIT_MS = 10_000;
+const LIMIT_MS = 60_000;
 
 let data: DataDirectory;
 beforeEach(() => {

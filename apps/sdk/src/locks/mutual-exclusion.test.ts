@@ -58,6 +58,20 @@ describe('the callers of one client', () => {
   });
 });
 
+it("aborts a cut-off holder's signal before the next one gets the lock", async () => {
+  const cluster = await startVirtualCluster();
+  const [holder, next] = [await cluster.connect({ sessionTtlMs: 1_000 }), await cluster.connect()];
+  const order: string[] = [];
+  (await holder.lock('l').acquire()).signal.addEventListener('abort', () => order.push('aborted'));
+  void next
+    .lock('l')
+    .acquire()
+    .then(() => order.push('granted'));
+  await cluster.partition(holder);
+  await cluster.advanceTime(1_500);
+  expect(order).toEqual(['aborted', 'granted']);
+});
+
 it.each(['connected', 'cut off'])(
   'aborts the signal of a lock that is forced while its holder is %s',
   async (state) => {

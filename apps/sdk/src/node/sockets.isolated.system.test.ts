@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { eventually } from '../../../../test/support/eventually.js';
+import { SHORT_TIMEOUT_MS } from '../../../../test/support/stalls.js';
 import { connect } from '../connect.js';
 import { CONNECT_TIMEOUT_MS } from '../connection/node-connection.js';
 import { UnavailableError } from '../errors/latchkey-error.js';
@@ -13,8 +14,6 @@ import { createSocketConnector } from './socket-connector.js';
 const MANY = 200;
 /** Less than the 30 s after which a websocket gives up on the other side by itself. */
 const BEFORE_WEBSOCKET_MS = 25_000;
-/** Enough for a connection on a busy machine. */
-const SHORT_TIMEOUT_MS = 1_000;
 const NO_SUCH_NODE = 'http://127.0.0.1:1';
 
 const opened: { clients: Latchkey[]; gateways: SocketGateway[] } = { clients: [], gateways: [] };
@@ -26,8 +25,7 @@ afterEach(async () => {
 
 /** Nothing else runs meanwhile in this process. */
 function holdUpEventLoop(ms: number): void {
-  const untilMs = performance.now() + ms;
-  while (performance.now() < untilMs);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 const openSockets = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length;
@@ -83,7 +81,7 @@ describe('the client over real sockets', () => {
       holdUpEventLoop(CONNECT_TIMEOUT_MS / 2);
       if (isBusy) setImmediate(work);
     };
-    const connecting = connect({ endpoints });
+    const connecting = connect({ endpoints, requestTimeoutMs: 60_000 });
     work();
     opened.clients.push(await connecting.finally(() => (isBusy = false)));
   });
@@ -113,7 +111,7 @@ describe('the client over real sockets', () => {
   });
 
   it('says why when no node can be reached', async () => {
-    const connecting = connect({ endpoints: [NO_SUCH_NODE], requestTimeoutMs: 300 });
+    const connecting = connect({ endpoints: [NO_SUCH_NODE], requestTimeoutMs: SHORT_TIMEOUT_MS });
     await expect(connecting).rejects.toThrow(UnavailableError);
     await expect(connecting).rejects.toThrow(/ECONNREFUSED/);
   });

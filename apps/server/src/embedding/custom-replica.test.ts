@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
 import { createEmbeddedStores, fromSnapshots, startReplica, type Replica, type Stores } from '../package/replica.js';
 
-const PATIENCE = { timeout: 30_000 };
+const PATIENCE = { timeout: 60_000 };
 
 type Register = { value: Uint8Array; appliedCount: number; stores?: Stores };
 

@@ -44,8 +44,9 @@ describe.each<[string, Release]>([
 });
 
 it('keeps the lock of an expired lease from others during its lock delay', async () => {
-  const lease = String((await call('POST', '/v1/leases', { ttlMs: 2_000 })).body['id']);
+  const lease = await leaseOf(call);
   await acquire('delayed', { lease, lockDelayMs: 60_000 });
+  expect(await call('PUT', `/v1/leases/${lease}/ttl`, { ttlMs: 100 })).toMatchObject({ status: 200 });
   await expect.poll(async () => (await call('GET', `/v1/leases/${lease}`)).status).toBe(404);
   const refusal = await call('POST', '/v1/locks/delayed/acquire', { lease: await leaseOf(call) });
   expect(refusal.body).toMatchObject({ code: 'LOCK_HELD' });

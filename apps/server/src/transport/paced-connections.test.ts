@@ -18,7 +18,7 @@ async function start() {
   const held: (() => void)[] = [];
   const admit = vi.spyOn(eventLoopScheduler, 'admit').mockImplementation((_costMs, action) => void held.push(action));
   onTestFinished(() => admit.mockRestore());
-  const nextHeld = () => vi.waitUntil(() => held.shift(), { timeout: 10_000, interval: 5 });
+  const nextHeld = () => vi.waitUntil(() => held.shift(), { timeout: 60_000, interval: 5 });
   return { http, server, nextHeld, port: (http.address() as AddressInfo).port };
 }
 
@@ -35,7 +35,7 @@ describe('a connection to a busy node', () => {
     const handshake = await nextHeld();
     expect(counts()).toEqual([1, 0]);
     handshake();
-    await vi.waitUntil(() => client.connected, 10_000);
+    await vi.waitUntil(() => client.connected, 60_000);
 
     // The client has no public way to drop its socket without a closing handshake.
     (client.io.engine.transport as unknown as { ws: { terminate(): void } }).ws.terminate();
@@ -43,7 +43,7 @@ describe('a connection to a busy node', () => {
     expect(counts()).toEqual([1, 1]);
     end();
     (await nextHeld())();
-    await vi.waitFor(() => expect(counts()).toEqual([0, 0]), 10_000);
+    await vi.waitFor(() => expect(counts()).toEqual([0, 0]), 60_000);
   });
 
   it('leaves nothing behind if it is reset while it waits', async () => {

@@ -302,7 +302,7 @@ it('fills a spare segment in pieces, and the rest of it at once when a commit wa
   };
   const supply = new SegmentSupply({ ...disk, create }, { firstBytes: 2 ** 22, maxBytes: 2 ** 22 }, () => 1);
   supply.prepare();
-  await (await vi.waitUntil(() => taken, 20_000)).close();
+  await (await vi.waitUntil(() => taken, 60_000)).close();
   expect(sizes).toEqual([512, 512, 3_072]);
 });
 

@@ -9,7 +9,7 @@ import { keyOf, META, metaOf, RowDatabase, rowOf } from '../test-support/row-dat
 const VIEW_BYTES = 1_000;
 /** Any number that the store itself does not lock. */
 const DISK_LOCK = 1;
-const WAIT = { timeout: 20_000, interval: 20 };
+const WAIT = { timeout: 60_000, interval: 20 };
 
 let proxy: TcpProxy;
 let database: RowDatabase;

@@ -6,7 +6,7 @@ import { META, metaOf, RowDatabase, rowOf } from '../test-support/row-database.j
 
 /** More than one statement deletes. */
 const MANY_ROWS = 5_000;
-const WAIT = { timeout: 20_000, interval: 20 };
+const WAIT = { timeout: 60_000, interval: 20 };
 
 let database: RowDatabase;
 

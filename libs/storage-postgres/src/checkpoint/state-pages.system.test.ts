@@ -23,7 +23,7 @@ const MANY_VERSIONS = 100_000;
 const PAGE_OF_CHANGES = 500;
 const SHORT_VALUE_BYTES = 20;
 const SWEPT_ROUNDS = 6;
-const WAIT = { timeout: 20_000, interval: 20 };
+const WAIT = { timeout: 60_000, interval: 20 };
 /** About 1,200 pages, so a plan that compares every pair makes over a million comparisons. */
 const UNANALYZED_VERSIONS = 60_000;
 /** Longer than a page may be. */

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { holdTimeouts } from '../../../../test/support/held-timeouts.js';
 import { createDatabase } from '../../../../test/support/postgres.js';
 import { SlowProxy } from '../../../../test/support/slow-proxy.js';
+import { SHORT_TIMEOUT_MS } from '../../../../test/support/stalls.js';
 import { TcpProxy } from '../../../../test/support/tcp-proxy.js';
 import { CONNECT_TIMEOUT_MS, type DatabaseLink } from './database-link.js';
 import { copyOut } from './statement-batch.js';
@@ -82,25 +83,25 @@ describe('a transfer that takes longer than its limit', () => {
   const LIMIT_MS = 500;
   const BYTES = 20_000_000;
 
-  async function narrowLink() {
+  async function narrowLink(durationMs: number) {
     const url = new URL(await createDatabase());
     const proxy = await SlowProxy.into(url);
     onTestFinished(() => proxy[Symbol.asyncDispose]());
     const { client } = await open(url);
-    proxy.bytesPerMs = BYTES / (2 * LIMIT_MS);
+    proxy.bytesPerMs = BYTES / durationMs;
     return client;
   }
   const ROWS = `SELECT repeat('x', ${BYTES / 1_000})::text FROM generate_series(1, 1000)`;
 
   it('finishes in both directions', async () => {
-    const client = await narrowLink();
-    expect((await client.query(withTimeout({ text: ROWS }, LIMIT_MS))).rowCount).toBe(1_000);
+    const client = await narrowLink(SHORT_TIMEOUT_MS + 500);
+    expect((await client.query(withTimeout({ text: ROWS }, SHORT_TIMEOUT_MS))).rowCount).toBe(1_000);
     const upload = { text: 'SELECT length($1::bytea)', values: [Buffer.alloc(BYTES)] };
-    expect((await client.query(withTimeout(upload, LIMIT_MS))).rows).toEqual([{ length: BYTES }]);
+    expect((await client.query(withTimeout(upload, SHORT_TIMEOUT_MS))).rows).toEqual([{ length: BYTES }]);
   });
 
   it('is not cancelled by the server', async () => {
-    const client = await narrowLink();
+    const client = await narrowLink(2 * LIMIT_MS);
     await configure(client, { statement_timeout: LIMIT_MS });
     expect((await copyOut(client, ROWS, BYTES)).length).toBeGreaterThan(BYTES);
   });

@@ -10,5 +10,5 @@ export async function tourBrowse(api: CheckedApi): Promise<void> {
   expect(await api.ok('browseQueue', { space: 'locks', name: 'jobs/nightly' })).toMatchObject({ history: SOME });
   for (const path of ['shop/a', 'shop/absent']) await api.ok('browseSetting', { path });
   await api.ok('browseSynced', { namespace: 'shop' });
-  await expect.poll(() => api.ok('getActivity'), { timeout: 30_000 }).toMatchObject({ samples: SOME });
+  await expect.poll(() => api.ok('getActivity')).toMatchObject({ samples: SOME });
 }

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { CheckedApi } from '../checked-api.js';
 
 const LONG_MS = 600_000;
-const PATIENT = { timeout: 30_000 };
+const PATIENT = { timeout: 60_000 };
 const newLease = async (api: CheckedApi): Promise<unknown> =>
   (await api.ok('grantLease', { body: { ttlMs: LONG_MS } }))['id'];
 

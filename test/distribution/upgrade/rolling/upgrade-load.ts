@@ -55,8 +55,7 @@ export class UpgradeLoad extends Load {
     await this.quiet();
     for (const check of this.lockChecks) await check();
     expect(this.tokens).toEqual(ascending(this.tokens));
-    for (const seen of this.watched)
-      await expect.poll(() => seen, { timeout: 10_000 }).toEqual(ascending(this.written));
+    for (const seen of this.watched) await expect.poll(() => seen).toEqual(ascending(this.written));
     expect(this.failures).toEqual([]);
   }
 

@@ -38,38 +38,33 @@ export function testMixedVersions(releases: readonly Release[]): void {
         expect(stdout + stderr).toContain('UPGRADE_REQUIRED');
       }
     },
-    180_000,
   );
 
-  it.each(since('0.6.0'))(
-    'shares sources with the command line of $version, on the nodes of both',
-    async (release) => {
-      await using cluster = await prepareNode();
-      const [platform, shop] = [new Pipeline(cluster, release), new Pipeline(cluster, release)];
-      const [PLATFORM, SHOP] = [
-        ['--source', 'platform'],
-        ['--source', 'shop'],
-      ] as const;
-      let round = 0;
-      for (const build of ['old', 'held', 'old', 'new'] as const) {
-        await runAs(cluster, build, release);
-        await using client = await clientOf(cluster);
-        for (const [one, other] of [
-          ['old', 'new'],
-          ['new', 'old'],
-        ] as const) {
-          round += 1;
-          const own = `banner: hi\nboth: 1\nshop${round}: 1`;
-          await platform.commit({ 'base.yaml': `both: 1\nregion: ${round}` }).syncs(one, 0, ...PLATFORM);
-          await shop.commit({ 'base.yaml': own }).syncs(other, 0, ...SHOP);
-          if (round === 1) await client.config('base').set('banner', 'closed');
-          expect(await viewOf(client, 'base')).toBe(`{"banner":"closed","both":1,"region":${round},"shop${round}":1}`);
-          expect(await shop.commit({ 'base.yaml': `${own}\nregion: 0` }).syncs(one, 10, ...SHOP)).toContain('platform');
-        }
+  it.each(since('0.6.0'))('shares sources with the command line of $version, on the nodes of both', async (release) => {
+    await using cluster = await prepareNode();
+    const [platform, shop] = [new Pipeline(cluster, release), new Pipeline(cluster, release)];
+    const [PLATFORM, SHOP] = [
+      ['--source', 'platform'],
+      ['--source', 'shop'],
+    ] as const;
+    let round = 0;
+    for (const build of ['old', 'held', 'old', 'new'] as const) {
+      await runAs(cluster, build, release);
+      await using client = await clientOf(cluster);
+      for (const [one, other] of [
+        ['old', 'new'],
+        ['new', 'old'],
+      ] as const) {
+        round += 1;
+        const own = `banner: hi\nboth: 1\nshop${round}: 1`;
+        await platform.commit({ 'base.yaml': `both: 1\nregion: ${round}` }).syncs(one, 0, ...PLATFORM);
+        await shop.commit({ 'base.yaml': own }).syncs(other, 0, ...SHOP);
+        if (round === 1) await client.config('base').set('banner', 'closed');
+        expect(await viewOf(client, 'base')).toBe(`{"banner":"closed","both":1,"region":${round},"shop${round}":1}`);
+        expect(await shop.commit({ 'base.yaml': `${own}\nregion: 0` }).syncs(one, 10, ...SHOP)).toContain('platform');
       }
-    },
-    180_000,
-  );
+    }
+  });
 
   describe('on current nodes', () => {
     let cluster: ServerCluster;

@@ -57,4 +57,4 @@ it('keeps sources and bases, but no plain secret, through retention, a purge, a 
   expect(await viewOf(service, 'base')).toBe(
     '{"checkout":false,"max":2,"password":"rotated-secret","region":"eu-central"}',
   );
-}, 180_000);
+});

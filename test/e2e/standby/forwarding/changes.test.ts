@@ -12,62 +12,68 @@ import { exchange, sendRaw } from './raw-http.js';
 const SEED = 43;
 const CHANGES = 150;
 const WRITERS = 6;
+/** For a test whose held requests could time out while others start their nodes on the same thread. */
+const ALONE = { concurrent: false };
 const VALUE = { value: 'x' };
 const NOT_EXECUTED = { status: 503, body: { code: 'UNAVAILABLE', retry: 'safe' } };
 const readiness = async ({ call }: TestFront): Promise<number> => (await call('GET', '/readyz')).status;
 
 describe.concurrent('while the active process changes', () => {
-  it('executes no request twice, and none that it reports as not executed, whatever the fronts are told', async (test) => {
-    const fronts = new Fronts(test);
-    const all = [await fronts.open(), await fronts.open(), await fronts.open()] as const;
-    const executed: unknown[] = [];
-    const server = createServer((request, response) => {
-      executed.push(request.url);
-      setImmediate(() => response.end());
-    });
-    test.onTestFinished(() => void server.close());
-    const chance = chances(SEED);
-    const any = (): TestFront => all[chance(all.length)] ?? all[0];
-    const outcomes: { path: string; status: number | undefined }[] = [];
-    const over = new AbortController();
-    const writers = Array.from({ length: WRITERS }, async (_, writer) => {
-      const agent = new Agent({ keepAlive: true });
-      for (let count = 0; !over.signal.aborted; count += 1) {
-        const path = `/${writer}/${count}`;
-        const answer = await exchange(`${all[writer % all.length]?.url}${path}`, { method: 'POST', agent }).catch(
-          () => null,
-        );
-        outcomes.push({ path, status: answer?.status });
+  it(
+    'executes no request twice, and none that it reports as not executed, whatever the fronts are told',
+    ALONE,
+    async (test) => {
+      const fronts = new Fronts(test);
+      const all = [await fronts.open(), await fronts.open(), await fronts.open()] as const;
+      const executed: unknown[] = [];
+      const server = createServer((request, response) => {
+        executed.push(request.url);
+        setImmediate(() => response.end());
+      });
+      test.onTestFinished(() => void server.close());
+      const chance = chances(SEED);
+      const any = (): TestFront => all[chance(all.length)] ?? all[0];
+      const outcomes: { path: string; status: number | undefined }[] = [];
+      const over = new AbortController();
+      const writers = Array.from({ length: WRITERS }, async (_, writer) => {
+        const agent = new Agent({ keepAlive: true });
+        for (let count = 0; !over.signal.aborted; count += 1) {
+          const path = `/${writer}/${count}`;
+          const answer = await exchange(`${all[writer % all.length]?.url}${path}`, { method: 'POST', agent }).catch(
+            () => null,
+          );
+          outcomes.push({ path, status: answer?.status });
+        }
+      });
+      for (let count = 0; count < CHANGES; count += 1) {
+        const { front, url } = any();
+        const forward = (): void => front.forward(any().front.contact);
+        [
+          () => front.serve(server),
+          () => front.serve(server),
+          forward,
+          forward,
+          forward,
+          () => front.hold(),
+          () => front.refuse('no'),
+        ][chance(7)]?.();
+        for (let turns = chance(5); turns > 0; turns -= 1) await exchange(`${url}/healthz`);
       }
-    });
-    for (let count = 0; count < CHANGES; count += 1) {
-      const { front, url } = any();
-      const forward = (): void => front.forward(any().front.contact);
-      [
-        () => front.serve(server),
-        () => front.serve(server),
-        forward,
-        forward,
-        forward,
-        () => front.hold(),
-        () => front.refuse('no'),
-      ][chance(7)]?.();
-      for (let turns = chance(5); turns > 0; turns -= 1) await exchange(`${url}/healthz`);
-    }
-    over.abort();
-    for (const { front } of all) front.serve(server);
-    await Promise.all(writers);
-    const times = (status: number): Set<number> =>
-      new Set(
-        outcomes
-          .filter((each) => each.status === status)
-          .map(({ path }) => executed.filter((url) => url === path).length),
-      );
-    test.expect([times(200), times(503)]).toEqual([new Set([1]), new Set([0])]);
-    test.expect([...times(504)].filter((count) => count > 1)).toEqual([]);
-  });
+      over.abort();
+      for (const { front } of all) front.serve(server);
+      await Promise.all(writers);
+      const times = (status: number): Set<number> =>
+        new Set(
+          outcomes
+            .filter((each) => each.status === status)
+            .map(({ path }) => executed.filter((url) => url === path).length),
+        );
+      test.expect([times(200), times(503)]).toEqual([new Set([1]), new Set([0])]);
+      test.expect([...times(504)].filter((count) => count > 1)).toEqual([]);
+    },
+  );
 
-  it('holds requests, stays ready, and keeps a connection working once it serves', async (test) => {
+  it('holds requests, stays ready, and keeps a connection working once it serves', ALONE, async (test) => {
     const { active, standby, node } = await new Fronts(test).pair();
     const agent = new Agent({ keepAlive: true });
     const put = (): Promise<unknown> =>

@@ -7,7 +7,7 @@ import { Fronts } from './fronts.js';
 import { exchange } from './raw-http.js';
 
 describe.concurrent('a front on a slow network', () => {
-  it('opens a link whose steps together take longer than the limit of one', async (test) => {
+  it('opens a link whose steps together take longer than the limit of one', { concurrent: false }, async (test) => {
     const { active, standby } = await new Fronts(test).pair();
     const url = new URL(active.url);
     await using proxy = await SlowProxy.into(url);

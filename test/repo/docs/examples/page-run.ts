@@ -20,6 +20,8 @@ export const STARTS_CLUSTER = /\blatchkey (up|node)\b/;
 const STARTED = '[example started]';
 /** What the SDK, Node, Nest and Python print when something is wrong. */
 const COMPLAINT = /^.*(LatchkeyWarning|Unhandled| WARN | ERROR |Traceback).*$/gm;
+/** A page starts its nodes one by one, so on a busy machine the first ones wait long enough to say so. */
+const WAITS_FOR_PEERS = /no peer is connected: |the first start of a cluster needs all its nodes/;
 const WAIT = { timeout: 120_000, interval: 50 };
 const COMPILER_OPTIONS = {
   module: ts.ModuleKind.ESNext,
@@ -72,7 +74,7 @@ export class PageRun {
     }
     const shownLines = this.shownOutputs.flatMap((text) => text.split('\n')).filter((line) => /\w/.test(line));
     for (const [place, read] of this.outputs) {
-      const complaints = read().match(COMPLAINT) ?? [];
+      const complaints = (read().match(COMPLAINT) ?? []).filter((line) => !WAITS_FOR_PEERS.test(line));
       const unshown = complaints.filter((complaint) => !shownLines.some((line) => printed(line).test(complaint)));
       expect(unshown, place).toEqual([]);
     }

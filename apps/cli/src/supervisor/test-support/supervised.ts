@@ -14,7 +14,7 @@ import { dataDirectory, type DataDirectory } from '../data-directory.js';
 import type { DatabaseStarter } from '../embedded-database.js';
 
 const FAKE_NODE = fileURLToPath(new URL('./fake-node.mjs', import.meta.url));
-export const LIMIT_MS = 10_000;
+export const LIMIT_MS = 60_000;
 const NODE_COUNT = 2;
 
 export let data: DataDirectory;

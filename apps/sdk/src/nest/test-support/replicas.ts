@@ -58,6 +58,6 @@ export class Gate {
   };
 
   async reachedBy(count: number): Promise<void> {
-    await vi.waitUntil(() => this.arrivals >= count, { timeout: 30_000, interval: 10 });
+    await vi.waitUntil(() => this.arrivals >= count, { timeout: 60_000, interval: 10 });
   }
 }

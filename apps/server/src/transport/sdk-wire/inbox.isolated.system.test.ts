@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { eventLoopScheduler } from '@latchkey/scheduler';
+import { eventually } from '../../../../../test/support/eventually.js';
 import { Inbox } from './inbox.js';
 
 function flooded() {
@@ -19,25 +20,25 @@ function flooded() {
 it('spreads large messages over turns however quickly they are handled, and reads again afterwards', async () => {
   const { socket, handle } = flooded();
   expect([handle.mock.calls.length, socket.pause.mock.calls.length]).toEqual([1, 1]);
-  await vi.waitFor(() => expect(socket.resume).toHaveBeenCalledOnce());
+  await eventually(() => expect(socket.resume).toHaveBeenCalledOnce());
   expect(handle).toHaveBeenCalledTimes(4);
-  await vi.waitFor(() => expect(eventLoopScheduler.isSpent).toBe(false));
+  await eventually(() => expect(eventLoopScheduler.isSpent).toBe(false));
 });
 
 it('does not read on from a connection that was closed while its input was paused', async () => {
   const { socket, connection } = flooded();
   connection.readyState = 'closed';
-  await vi.waitFor(() => expect(socket.terminate).toHaveBeenCalledOnce());
+  await eventually(() => expect(socket.terminate).toHaveBeenCalledOnce());
   expect(socket.resume).not.toHaveBeenCalled();
 });
 
 it('goes on after a message whose handler throws', async () => {
-  await vi.waitFor(() => expect(eventLoopScheduler.isSpent).toBe(false));
+  await eventually(() => expect(eventLoopScheduler.isSpent).toBe(false));
   const handle = vi.fn<(message: string) => undefined>().mockImplementationOnce(() => {
     throw new Error('a bug');
   });
   const inbox = new Inbox({ readyState: 'open' } as never, handle);
   expect(() => inbox.push('a')).toThrow('a bug');
   inbox.push('b');
-  await vi.waitFor(() => expect(handle.mock.calls).toEqual([['a'], ['b']]));
+  await eventually(() => expect(handle.mock.calls).toEqual([['a'], ['b']]));
 });

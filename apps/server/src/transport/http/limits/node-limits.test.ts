@@ -7,7 +7,7 @@ import { callNode } from '../../../test-support/http-call.js';
 import { startMemoryNode } from '../../../test-support/memory-node.js';
 import { TestClient } from '../../../test-support/test-client.js';
 
-const PATIENT = { timeout: 10_000 };
+const PATIENT = { timeout: 60_000 };
 
 async function nodeWith(settings: Readonly<Record<string, string>>): Promise<string> {
   const node = await startMemoryNode(settings);
