@@ -4,7 +4,7 @@ import { sep } from 'node:path';
 /** @typedef {import('rolldown').Plugin} Plugin */
 
 /** What a library imports for a feature that Latchkey does not use. A bundler cannot drop CommonJS by itself. */
-const UNUSED_IMPORTS = [
+export const UNUSED_IMPORTS = [
   // Other databases, finding entities by file name, and formatted logs of statements.
   { importer: '/typeorm/driver/DriverFactory.js', id: /^\.\/(?!postgres\/)[\w-]+\/\w+Driver$/ },
   { importer: '/typeorm/util/DirectoryExportedClassesLoader.js', id: /^tinyglobby$/ },

@@ -1,7 +1,8 @@
 // @module-tag postgres
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createDatabase } from '../../../../test/support/postgres.js';
-import { runLean, withTimeout } from './pg-internals.js';
+import { announcedPid, copyIn, countStatements, runLean, withTimeout } from './pg-internals.js';
+import { forgoStartTime } from './start-time.js';
 import { StoreConnection } from './store-connection.js';
 import { copyOut } from './statement-batch.js';
 
@@ -36,6 +37,23 @@ describe('the undeclared parts of node-postgres', () => {
     const bytes = await copyOut(connection.client, `SELECT repeat('x', 100000)::bytea`, 10);
     expect(bytes.toString('latin1', 0, 6)).toBe('PGCOPY');
     expect(bytes.includes('x'.repeat(100_000))).toBe(true);
+  });
+
+  it('send the bytes of a COPY, count statements and name the server process', async () => {
+    const { client } = connection;
+    const counted = countStatements(client);
+    await copyIn(client, 'CREATE TEMP TABLE copied (word text); COPY copied FROM STDIN', Buffer.from('a\n'));
+    expect(counted()).toBe(2);
+    const { rows } = await client.query('SELECT word, pg_backend_pid() AS pid FROM copied');
+    expect(rows).toEqual([{ word: 'a', pid: announcedPid(client) }]);
+  });
+
+  it('let us rewrite statements with and without parameters', async () => {
+    const { client } = connection;
+    forgoStartTime(client);
+    const text = 'SELECT 1 WHERE extract(epoch FROM pg_postmaster_start_time()) =';
+    expect((await client.query(`${text} 0`)).rowCount).toBe(1);
+    expect((await client.query(`${text} $1`, [0])).rowCount).toBe(1);
   });
 
   it('deliver the error of a COPY', async () => {
