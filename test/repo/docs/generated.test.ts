@@ -10,6 +10,7 @@ import { LIMITS } from './generated/limits.js';
 import { withSections } from './generated/markdown.js';
 import { settingsReference } from './generated/node-settings.js';
 import { identityTable, LOAD_LIMITS } from './generated/overload.js';
+import { headline, performanceSections } from './generated/performance.js';
 
 /** The sections of each page, by the name in their marker. */
 const PAGES: Readonly<Record<string, () => Record<string, string>>> = {
@@ -20,6 +21,8 @@ const PAGES: Readonly<Record<string, () => Record<string, string>>> = {
     ...Object.fromEntries(Object.entries(LIMITS).map(([name, limits]) => [name, limitTable(limits)])),
   }),
   'docs/reference/overload.md': () => ({ load: limitTable(LOAD_LIMITS), identity: identityTable() }),
+  'docs/reference/performance.md': performanceSections,
+  'README.md': () => ({ figures: headline() }),
 };
 
 describe.each(Object.entries(PAGES))('%s', (page, sections) => {

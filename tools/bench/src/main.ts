@@ -3,6 +3,7 @@ import { buildsCommand } from './builds/builds-command.js';
 import { compareCommand } from './comparison/compare-command.js';
 import { systemCommand } from './comparison/system-command.js';
 import { instructionsCommand } from './instructions/instructions-command.js';
+import { publishCommand } from './publish/publish-command.js';
 import { startCommand } from './start/start-command.js';
 
 const HINT = 'Run rounds, sustained, soak and limits with `npm run test:faults -- <name>`.';
@@ -11,6 +12,7 @@ await new Command('bench')
   .description('Compares Latchkey with its peers or with another build, on this machine and with fsync on.')
   .addHelpText('after', `\nThe default command is compare, which takes long; \`--quick\` is a smoke test.\n${HINT}`)
   .addCommand(compareCommand().showHelpAfterError(HINT), { isDefault: true })
+  .addCommand(publishCommand())
   .addCommand(buildsCommand())
   .addCommand(startCommand())
   .addCommand(instructionsCommand())

@@ -1,6 +1,8 @@
 /** The size of a comparison. */
 export type ComparisonSettings = {
   readonly rounds: number;
+  /** The time that the workloads share. One that has used its share ends after `MIN_PACED_ROUNDS`. */
+  readonly budgetMs?: number;
   /** Multiplies the length of turns and warm-up windows. */
   readonly timeScale: number;
   readonly maxWarmUpWindows: number;
@@ -12,6 +14,8 @@ export type ComparisonSettings = {
   readonly roundTripMs?: number;
   readonly echoMs?: number;
 };
+
+export const MIN_PACED_ROUNDS = 3;
 
 export const FULL_SETTINGS: ComparisonSettings = {
   rounds: 9,

@@ -3,7 +3,7 @@ import type { Failure, WarmUpRecord } from '../run-comparison.js';
 import type { ResultRow } from '../comparison-results.js';
 import type { ComparisonSettings } from '../comparison-settings.js';
 import type { Machine } from '../../../../../test/support/measuring/machine.js';
-import { QUANTITIES } from '../quantity.js';
+import { QUANTITIES, type Quantity } from '../quantity.js';
 
 export type ComparisonReport = {
   /** ISO 8601, UTC. */
@@ -24,6 +24,17 @@ export type ComparisonReport = {
   readonly rows: readonly ResultRow[];
 };
 
+/** The content of results.json. */
+export type ResultFile = Omit<ComparisonReport, 'rows' | 'warmUps'> & {
+  readonly unsteady: readonly Pick<WarmUpRecord, 'system' | 'workload'>[];
+  readonly results: readonly {
+    readonly workload: string;
+    readonly quantity: Quantity;
+    readonly rounds: number;
+    readonly medians: Partial<Record<SystemName, number>>;
+  }[];
+};
+
 /** The setup of the run and its medians, with one line for each item of a list. */
 export function resultJson({ rows, warmUps, ...report }: ComparisonReport): string {
   const unsteady = warmUps.filter(({ isSteady }) => !isSteady).map(({ system, workload }) => ({ system, workload }));
@@ -31,9 +42,10 @@ export function resultJson({ rows, warmUps, ...report }: ComparisonReport): stri
     workload,
     quantity,
     unit: QUANTITIES[quantity].unit,
+    rounds: Math.min(...[...bySystem.values()].map(({ values }) => values.length)),
     medians: Object.fromEntries([...bySystem].map(([system, { median }]) => [system, Number(median.toFixed(3))])),
   }));
-  const fields = Object.entries({ ...report, unsteady, results }).map(
+  const fields = Object.entries({ ...report, unsteady, results } satisfies ResultFile).map(
     ([name, value]) => `  "${name}": ${fieldJson(value)}`,
   );
   return `{\n${fields.join(',\n')}\n}\n`;

@@ -6,7 +6,7 @@ import type { ComparisonReport } from './result-json.js';
 /** Left to the JSON file, except for the rows that `isShown` names. */
 const DETAILS = new Set<Quantity>(['p50Ms', 'p99Ms', 'serverCpuMicros', 'clientCpuMicros', 'peakRssMiB']);
 
-/** The table of docs/reference/performance.md. */
+/** The medians of a run, with its setup and caveats. */
 export function resultMarkdown(report: ComparisonReport): string {
   const { rows, systems, settings, machine, failures, warmUps } = report;
   const versions = systems.map(({ name, version }) => `${name} ${version}`).join(', ');

@@ -36,12 +36,16 @@ export const WORKLOAD_CHOICES: readonly string[] = [
 
 type Selection = {
   readonly systems: readonly Pick<System, 'name' | 'abilities'>[];
+  /** Names or titles. */
   readonly only: readonly string[] | null;
   readonly all: boolean;
 };
 
 export function selectContests({ systems, only, all }: Selection): readonly Contest[] {
-  const chosen = ALL_WORKLOADS.filter(({ name, isOptional }) => only?.includes(name) ?? (all || isOptional !== true));
+  const chosen = ALL_WORKLOADS.filter(
+    ({ name, title, isOptional }) =>
+      only?.some((each) => each === name || each === title) ?? (all || isOptional !== true),
+  );
   if (chosen.some(({ stage, warmUpWindowMs }) => stage === 'load' && warmUpWindowMs !== undefined))
     chosen.push(clusterWarmUp);
   return ALL_WORKLOADS.filter((workload) => chosen.includes(workload)).map((workload) => ({

@@ -17,7 +17,10 @@ export const idleCost: Workload = {
   stage: 'load',
   needs: [],
   systems: [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd', 'zookeeper', 'redlock'],
-  turnMs: 4_000,
+  // One long turn of all systems together, because the kernel counts CPU time in steps of 10 ms.
+  turnMs: 30_000,
+  callIntervalMs: 0,
+  maxRounds: 1,
   start: async ({ cluster, settings }) => {
     await sleep(SETTLE_MS * settings.timeScale);
     return { turn: (durationMs) => measureIdle(cluster, WORKLOAD_NAMES.idle, durationMs) };

@@ -1,0 +1,94 @@
+// The measured figures, from the data that `npm run bench -- publish` writes.
+import { formatValue, QUANTITIES, type Quantity } from '../../../../tools/bench/src/comparison/quantity.js';
+import type { ResultFile } from '../../../../tools/bench/src/comparison/report/result-json.js';
+import type { SystemName } from '../../../../tools/bench/src/peers/system.js';
+import {
+  DATA_FILE,
+  TABLES,
+  type Figure,
+  type PublishedData,
+} from '../../../../tools/bench/src/publish/published-figures.js';
+import { readSource } from '../../rules/source-files.js';
+import { code, table } from './markdown.js';
+
+const COLUMNS: Readonly<Record<SystemName, string>> = {
+  latchkey: 'Latchkey, three nodes',
+  embedded: 'Latchkey, embedded store',
+  etcd: 'etcd',
+  zookeeper: 'ZooKeeper',
+  'one-postgres': 'Latchkey, one Postgres',
+  'lease-table': 'Lease table',
+  redlock: 'Redlock',
+};
+const HEADLINE_SYSTEMS: readonly SystemName[] = ['latchkey', 'one-postgres', 'etcd', 'zookeeper', 'redlock'];
+
+const readData = (): PublishedData => JSON.parse(readSource(DATA_FILE));
+
+export function headline(data: PublishedData = readData()): string {
+  return `${figureTable(data.loopback, TABLES.headline, HEADLINE_SYSTEMS)}\n\n${origin(data)}`;
+}
+
+export function performanceSections(data: PublishedData = readData()): Record<string, string> {
+  const { loopback, delayed } = data;
+  const { roundTripMs, echoMs } = delayed.settings;
+  return {
+    loopback: `${origin(data)}\n\n${figureTable(loopback, TABLES.loopback)}`,
+    delayed: `With ${roundTripMs} ms added to each round trip, an echo over TCP took ${echoMs} ms.\n\n${figureTable(delayed, TABLES.delayed)}`,
+    run: method(data),
+  };
+}
+
+function origin({ version, loopback: { mode, machine } }: PublishedData): string {
+  const warning = mode === 'quick' ? '**These figures are from a smoke test, too short to quote.** ' : '';
+  return `${warning}Measured on Latchkey ${version}. All servers and clients shared ${machine.cores} cores (${machine.cpu}), so read the figures as ratios. A blank was not measured.`;
+}
+
+function figureTable(run: ResultFile, figures: readonly Figure[], wanted?: readonly SystemName[]): string {
+  const systems = run.systems
+    .filter(({ name }) => wanted?.includes(name) ?? true)
+    .toSorted((one, other) => Number(other.isReplicated) - Number(one.isReplicated));
+  const rows = figures.map(([label, workload, quantity]) => {
+    const row = run.results.find((each) => each.workload === workload && each.quantity === quantity);
+    if (row === undefined && run.failures.length === 0) throw new Error(`${DATA_FILE} lacks "${label}"; measure again`);
+    return [label, ...systems.map(({ name }) => cell(quantity, row?.medians[name]))];
+  });
+  const headings = systems.map(
+    ({ name, isReplicated }) => COLUMNS[name] + (isReplicated === false ? ' (not replicated)' : ''),
+  );
+  return table(['Measure', ...headings], rows);
+}
+
+function cell(quantity: Quantity, value: number | undefined): string {
+  if (value === undefined) return '';
+  const { unit } = QUANTITIES[quantity];
+  if (unit === '' || unit === '/s') return formatValue('perSecond', value);
+  return `${formatValue(quantity, value)}${unit === '%' ? '' : ' '}${unit}`;
+}
+
+function method({ command, commit, hasJemalloc, loopback, delayed }: PublishedData): string {
+  const { machine, settings, startedAt, systems, skipped } = loopback;
+  const runs = [loopback, delayed];
+  const rounds = runs.flatMap(({ results }) => results).flatMap((row) => (row.workload === 'idle' ? [] : row.rounds));
+  const versions = systems.flatMap(({ name, version }) => {
+    const program = new Map([
+      ['lease-table', 'Postgres'],
+      ['etcd', 'etcd'],
+      ['zookeeper', 'ZooKeeper'],
+      ['redlock', 'Redis'],
+    ]).get(name);
+    return program === undefined ? [] : `${program} ${version}`;
+  });
+  const rising = new Set(runs.flatMap(({ unsteady }) => unsteady.map(({ system }) => COLUMNS[system])));
+  return [
+    `**Run:** ${code(command)} at commit ${commit}, on ${startedAt.slice(0, 10)} ([data](benchmarks/results.json)).`,
+    `**Machine:** ${machine.memoryGiB} GiB, and a load average of ${delayed.machine.loadBefore} at the start. Node ${machine.node} ${hasJemalloc ? 'with' : 'without'} [jemalloc](memory.md#runtime-settings), ${versions.join(', ')}.`,
+    `**Rounds per median:** ${[...new Set([Math.min(...rounds), Math.max(...rounds)])].join(' to ')}, in turns of about ${settings.timeScale} s. Idle figures are one reading.`,
+    ...(rising.size === 0 ? [] : [`**Not steady after some warm-up:** ${[...rising].join('; ')}.`]),
+    ...skipped.map(({ name }) => `**Not installed:** ${name}.`),
+    ...runs
+      .flatMap(({ failures }) => failures)
+      .map(({ system, workload }) => `**Incomplete:** ${COLUMNS[system]}: ${workload}.`),
+  ]
+    .map((line) => `- ${line}`)
+    .join('\n');
+}

@@ -1,0 +1,63 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { JEMALLOC_SETTINGS, withRuntimeSettings } from '../../../../apps/cli/src/supervisor/node-runtime.js';
+import type { CompareFlags } from '../comparison/compare-command.js';
+import type { ResultFile } from '../comparison/report/result-json.js';
+import { DATA_FILE, TABLES, type PublishedData } from './published-figures.js';
+
+const FULL = { timeScale: 0.4, maxWarmUpWindows: 5 };
+const QUICK = { quick: true, timeScale: 0.1 };
+/**
+ * Seconds from the start. A run takes fewer rounds to end near `aim`, and is cut off at `limit`. The gap is for the
+ * failovers, whose rounds are long. The rest of nine minutes is for the build and the pages.
+ */
+const SCHEDULE = { delayed: { aim: 95, limit: 150 }, loopback: { aim: 390, limit: 510 } };
+
+export function publishCommand(): Command {
+  return new Command('publish')
+    .description('Measures the figures of the manual and the README, and rewrites them; nine minutes, as root.')
+    .option('--quick', 'a smoke test, which the pages label as one')
+    .action(publish);
+}
+
+function publish({ quick = false }: { readonly quick?: boolean }): void {
+  const size = quick ? QUICK : FULL;
+  const data: PublishedData = {
+    version: (JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }).version,
+    commit: execFileSync('git', ['describe', '--always', '--dirty', '--exclude=*'], { encoding: 'utf8' }).trim(),
+    command: `npm run bench -- publish${quick ? ' --quick' : ''}`,
+    // A variable that is set has a text.
+    hasJemalloc:
+      withRuntimeSettings(process.env as Record<string, string>)['LD_PRELOAD'] === JEMALLOC_SETTINGS['LD_PRELOAD'],
+    // First, because it fails at once without root.
+    delayed: measure('delayed', { ...size, roundTripMs: 2, peers: ['etcd', 'zookeeper'] }),
+    loopback: measure('loopback', size),
+  };
+  writeFileSync(DATA_FILE, `${JSON.stringify(data, null, 2)}\n`);
+  execFileSync('npm', ['run', 'docs:reference'], { stdio: 'inherit' });
+  if (data.delayed.failures.length + data.loopback.failures.length === 0) return;
+  console.error('Some workloads did not finish. docs/reference/performance.md lists them.');
+  process.exitCode = 1;
+}
+
+function measure(name: keyof typeof SCHEDULE, flags: Partial<CompareFlags>): ResultFile {
+  const out = join('dist', 'benchmarks', name);
+  const file = join(out, 'results.json');
+  const plan: Partial<CompareFlags> = {
+    ...flags,
+    out,
+    only: TABLES[name].map(([, workload]) => workload),
+    budgetMs: Math.round(SCHEDULE[name].aim - process.uptime()) * 1_000,
+    minutes: (SCHEDULE[name].limit - process.uptime()) / 60,
+  };
+  rmSync(file, { force: true });
+  spawnSync(process.execPath, [process.argv[1] ?? '', 'compare', '--plan', JSON.stringify(plan)], { stdio: 'inherit' });
+  if (!existsSync(file)) throw new Error(`the ${name} run has no results; see its output above`);
+  const run = JSON.parse(readFileSync(file, 'utf8')) as ResultFile;
+  const results = run.results.filter((row) =>
+    TABLES[name].some(([, workload, quantity]) => row.workload === workload && row.quantity === quantity),
+  );
+  return { ...run, results };
+}

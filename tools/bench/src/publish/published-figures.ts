@@ -1,0 +1,45 @@
+import type { Quantity } from '../comparison/quantity.js';
+import type { ResultFile } from '../comparison/report/result-json.js';
+import { WORKLOAD_NAMES } from '../comparison/workload-names.js';
+
+export const DATA_FILE = 'docs/reference/benchmarks/results.json';
+
+/** The content of `DATA_FILE`. Each run records its machine and its settings. */
+export type PublishedData = {
+  readonly version: string;
+  readonly commit: string;
+  readonly command: string;
+  readonly hasJemalloc: boolean;
+  readonly loopback: ResultFile;
+  readonly delayed: ResultFile;
+};
+
+export type Figure = readonly [label: string, workload: string, quantity: Quantity];
+
+const { load, fleet, contended, leaderKilled, idle, memory } = WORKLOAD_NAMES;
+
+const LOCK_RATE: Figure = ['Lock pairs a second, 64 clients', fleet('lock and unlock', 64), 'perSecond'];
+const LOCK_TIME: Figure = ['One lock pair, median', load('lock and unlock', 1), 'p50Ms'];
+const HANDOFFS: Figure = ['Handoffs a second, 32 waiters', contended, 'perSecond'];
+const PAUSE: Figure = ['Pause of writes, leader killed', leaderKilled, 'gapMs'];
+const MEMORY: Figure = ['Memory of all servers under load', memory, 'memoryMiB'];
+
+/** The rows of each table. `publish` runs only the workloads that they need. */
+export const TABLES = {
+  headline: [LOCK_RATE, LOCK_TIME, PAUSE, MEMORY],
+  loopback: [
+    LOCK_TIME,
+    LOCK_RATE,
+    ['Puts a second, 64 clients', fleet('put', 64), 'perSecond'],
+    ['Gets a second, 64 clients', fleet('get', 64), 'perSecond'],
+    ['Puts a second, one client with 512 in flight', load('put', 512), 'perSecond'],
+    HANDOFFS,
+    ['… to the oldest waiter', contended, 'oldestPercent'],
+    PAUSE,
+    ['… failed writes', leaderKilled, 'failedWrites'],
+    ['Idle CPU, of one core', idle, 'cpuPercent'],
+    MEMORY,
+    ['… when new and idle', idle, 'memoryMiB'],
+  ],
+  delayed: [LOCK_TIME, HANDOFFS],
+} as const satisfies Record<string, readonly Figure[]>;
