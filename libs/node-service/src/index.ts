@@ -44,6 +44,7 @@ export type { ConnectionSlot } from './limits/connection-slots.js';
 export { DEFAULT_IDENTITY_LIMITS } from './limits/limit-options.js';
 export { processBuildOf } from './standby/process-build.js';
 export { factsOf, type NodeFacts } from './standby/node-facts.js';
+export { loadForTakeover } from './standby/takeover-load.js';
 export { Election } from './standby/election.js';
 export type { CandidateNode, ElectionHost, Readiness, Route } from './standby/election-host.js';
 export type { Standbys } from './standby/standbys.js';

@@ -1,4 +1,11 @@
-import { Election, factsOf, type CandidateNode, type Route, type Standbys } from '@latchkey/node-service';
+import {
+  Election,
+  factsOf,
+  loadForTakeover,
+  type CandidateNode,
+  type Route,
+  type Standbys,
+} from '@latchkey/node-service';
 import { invariant } from '@latchkey/raft';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import type { Incarnation } from '../node/incarnation.js';
@@ -11,7 +18,7 @@ import { simulatedPreview } from './simulated-preview.js';
 import { SimulatedRoster } from './simulated-roster.js';
 import type { StandbyWorld } from './standby-world.js';
 
-const REPLAY_POLL_MS = 5;
+const SHORT_PAUSE_MS = 5;
 const OPEN_STORE_MS = 20;
 const DRAIN_MS = 100;
 /** The longest stretch for which a long load blocks its thread. */
@@ -28,7 +35,7 @@ type HostedNode = CandidateNode & { readonly candidate: Candidate };
 /** How a process differs from the usual ones. */
 export type Traits = { readonly hasWrongKey?: boolean; readonly isTooOld?: boolean; readonly isStranger?: boolean };
 
-/** A process with `LATCHKEY_STANDBY`: the real election, wired as in the server's `StandbyProcess` and `Candidate`. */
+/** A process with `LATCHKEY_STANDBY`: the real election, load and node, on a simulated machine. */
 export class StandbyHost {
   readonly process: SimulatedProcess;
   readonly roster: SimulatedRoster;
@@ -200,7 +207,7 @@ export class StandbyHost {
     await this.sleep(OPEN_STORE_MS);
     for (const endMs = world.nowMs + loadMs; world.nowMs < endMs;) {
       await this.freeze(Math.min(endMs - world.nowMs + 1, random.between(0, MAX_BLOCK_MS)));
-      await this.sleep(random.exponential(random.pick([REPLAY_POLL_MS, 500])));
+      await this.sleep(random.exponential(random.pick([SHORT_PAUSE_MS, 500])));
     }
     const node = (candidate.node = this.context.node.addHosted({
       time: this.time,
@@ -215,20 +222,20 @@ export class StandbyHost {
     }));
     node.access.cutUntilMs = this.roster.cutUntilMs;
     this.nodes.add(node);
-    const { early } = node.service;
-    const startMs = this.context.world.nowMs;
-    try {
-      await early.begin(simulatedPreview(node.access));
-      if (early.loading !== null) void probeRenewals(this.context, node);
-      if (this.front.mode === 'hold') this.follow({ type: 'hold' });
+    await loadForTakeover(node.service, {
+      prepare: (onLeasesKept) => onLeasesKept(simulatedPreview(node.access)),
+      allowsRenewals: () => true,
+      setRenewing: (isRenewing) => {
+        if (!isRenewing) return;
+        void probeRenewals(this.context, node);
+        if (this.front.mode === 'hold') this.follow({ type: 'hold' });
+      },
       // Virtual work takes no time, so a slow read stands in for a busy thread.
-      await early.headStart(this.context.world.nowMs - startMs);
-      await this.sleep(this.context.restoreMs);
-      await node.service.start();
-      while (!candidate.isStopped && isReplaying(node)) await this.sleep(REPLAY_POLL_MS);
-    } finally {
-      early.end();
-    }
+      busyMs: () => world.nowMs,
+      start: () => this.sleep(this.context.restoreMs).then(() => node.service.start()),
+      isStopped: () => candidate.isStopped,
+      sleep: (durationMs) => this.sleep(durationMs),
+    });
   }
 
   private sleep(ms: number): Promise<void> {
@@ -251,9 +258,4 @@ function withoutKeys(election: Standbys): Standbys {
     refresh: () => election.refresh(),
     checkLogins: (patienceMs) => election.checkLogins(patienceMs),
   };
-}
-
-function isReplaying({ replica, service }: Incarnation): boolean {
-  const { phase, storeTrouble } = replica.status();
-  return !service.node.hasCaughtUp && (phase === 'admitting' || phase === 'running') && storeTrouble === null;
 }

@@ -3,6 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 import {
   factsOf,
+  loadForTakeover,
   type CandidateNode,
   type ClusterNode,
   type Loggers,
@@ -30,8 +31,6 @@ export type CandidateParts = {
   readonly onStarted: (node: ClusterNode) => void;
   readonly onStopped: () => void;
 };
-
-const REPLAY_POLL_MS = 5;
 
 /** A node whose application is built while its process stands by, so that a takeover only has to load the store. */
 export class Candidate implements CandidateNode {
@@ -106,34 +105,24 @@ export class Candidate implements CandidateNode {
 
   private async load(): Promise<void> {
     const node = await this.built;
-    const { early } = node.app.get<NodeService>(NODE_SERVICE);
-    try {
-      await this.parts.copies.prepare(this.parts.id, async (store) => {
-        const before = performance.eventLoopUtilization();
-        if (this.parts.failedLoads.allowsRenewals) await early.begin(store);
-        if (early.loading === null) return;
-        this.renewingServer = node.app.getHttpServer();
-        this.parts.onRenewing();
-        await early.headStart(performance.eventLoopUtilization(before).active);
-      });
-      await node.start();
-      while (!this.isStopped && isReplaying(node.clusterNode)) await setTimeout(REPLAY_POLL_MS);
-    } finally {
-      this.renewingServer = undefined;
-      early.end();
-    }
+    const { id, copies, failedLoads, onRenewing } = this.parts;
+    await loadForTakeover(node.app.get<NodeService>(NODE_SERVICE), {
+      prepare: (onLeasesKept) => copies.prepare(id, onLeasesKept),
+      allowsRenewals: () => failedLoads.allowsRenewals,
+      setRenewing: (isRenewing) => {
+        this.renewingServer = isRenewing ? node.app.getHttpServer() : undefined;
+        if (isRenewing) onRenewing();
+      },
+      busyMs: () => performance.eventLoopUtilization().active,
+      start: () => node.start(),
+      isStopped: () => this.isStopped,
+      sleep: setTimeout,
+    });
     refuseOtherMembers(node.clusterNode);
     this.server = node.app.getHttpServer();
     this.node = node.clusterNode;
     this.parts.onStarted(node.clusterNode);
   }
-}
-
-/** False also for a node in trouble, which must get clients in order to tell them about it. */
-function isReplaying({ replica, hasCaughtUp }: ClusterNode): boolean {
-  const { phase, storeTrouble, membership } = replica.status();
-  const isHealthy = (phase === 'admitting' || phase === 'running') && storeTrouble === null;
-  return !hasCaughtUp && isHealthy && membership.voters.length === 1;
 }
 
 /** The check before the claim finds only voters. */
