@@ -5,12 +5,73 @@ const IDENTITY = { file: 'apps/sdk/src/connection/cluster-identity.ts', tests };
 const RISING = { tests: ['test/e2e/backup/rising-tokens.test.ts'] };
 const RESTORE_JUMP = { file: 'libs/node-service/src/upgrade/restore-jump.ts', ...RISING };
 const RENEW_STORE = 'apps/server/src/standby/copies/renew-store.ts';
+const CASES = { tests: ['test/simulator/copies/copy-watch.test.ts'] };
+const WATCH = { file: 'libs/replica/src/copies/copy-watch.ts', tests };
+const SIGNS = { file: 'libs/replica/src/copies/signs.ts', tests };
+
+const NOTICED = { release: '0.6.0', fix: 'Processes on one Postgres notice a copy of the database.' };
+const REPEATED = {
+  release: '0.7.0',
+  fix: 'A copy that keeps its system identifier and timeline issued fencing tokens again.',
+};
+const FALLING = { release: '0.8.0', fix: 'Fencing tokens could fall or repeat after a restore.' };
 
 /** Mistakes about a database that has been restarted, replaced or copied. */
 export const COPY_MUTANTS = [
   {
+    id: 'new-run-goes-unnoticed',
+    breaks: "a copy of the server's files issues tokens again",
+    undoes: REPEATED,
+    ...SIGNS,
+    find: "origin.place === place ? 'none' : 'run'",
+    replace: "'none'",
+  },
+  {
+    id: 'place-omits-the-run',
+    breaks: "Postgres names the same place for a copy of the server's files",
+    undoes: REPEATED,
+    file: 'libs/storage-postgres/src/copies/fingerprint.ts',
+    tests: ['test/e2e/standby/copies/copied-files.test.ts'],
+    find: '${RUN}, ',
+    replace: '',
+  },
+  {
+    id: 'owner-reconnects-to-a-copy',
+    breaks: 'the active process goes on without a jump',
+    undoes: REPEATED,
+    ...WATCH,
+    ...CASES,
+    find: 'if (verdict.raisesTokens) throw',
+    replace: 'if (verdict.endsLeases) throw',
+  },
+  {
+    id: 'restored-tables-taken-for-a-restart',
+    breaks: 'a restored dump keeps its locks and its history id',
+    undoes: NOTICED,
+    ...SIGNS,
+    find: "return 'tables';",
+    replace: "return 'run';",
+  },
+  {
+    id: 'failover-taken-for-a-restart',
+    breaks: 'a stale replica keeps its locks',
+    undoes: NOTICED,
+    ...SIGNS,
+    find: "return 'server';",
+    replace: "return 'run';",
+  },
+  {
+    id: 'witness-keeps-a-loss-to-itself',
+    breaks: 'a process that has seen more vouches for a copy',
+    undoes: NOTICED,
+    ...WATCH,
+    find: '      await declareCopy(session, facts);',
+    replace: '',
+  },
+  {
     id: 'same-fingerprints-taken-for-proof',
     breaks: "a copy of the server's files issues tokens again",
+    undoes: REPEATED,
     ...VERDICT,
     find: "(change === 'run' && isVouchedFor)",
     replace: "change === 'run'",
@@ -90,6 +151,7 @@ export const COPY_MUTANTS = [
   {
     id: 'restore-ignores-clock',
     breaks: 'a restore issues tokens below those of a jump since its backup',
+    undoes: FALLING,
     ...RESTORE_JUMP,
     find: 'return revision(byClock);',
     replace: 'return reader.revision;',
@@ -127,6 +189,7 @@ export const COPY_MUTANTS = [
   {
     id: 'copy-ends-timed-holds',
     breaks: 'a rival gets a timed lock after a failover that has lost nothing',
+    undoes: { release: '0.8.0', fix: 'After the promotion of a replica, a rival could get a timed lock early.' },
     file: RENEW_STORE,
     tests: ['test/e2e/backup/copied-holds.test.ts'],
     find: 'keepsTimedHolds: true',
@@ -143,8 +206,9 @@ export const COPY_MUTANTS = [
   {
     id: 'dead-process-holds-version',
     breaks: 'an upgrade after a crash compacts the history of all keys',
-    file: 'libs/replica/src/copies/copy-watch.ts',
-    tests: ['test/e2e/standby/copies/held-version.release.test.ts'],
+    undoes: { release: '0.8.0', fix: 'An upgrade from a killed 0.6 process compacted the history of all keys.' },
+    ...WATCH,
+    ...CASES,
     find: "'stopping' && heartbeat !== null",
     replace: "'stopping'",
   },
