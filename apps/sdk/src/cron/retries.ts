@@ -7,8 +7,10 @@ import { timeOf } from './missed-runs.js';
 /** Where the doubling ends, unless the first delay is longer. */
 const MAX_DELAY_MS = 60 * 60_000;
 
+type Job = Pick<CronDefinition, 'name' | 'schedule' | 'catchUp' | 'runsAll' | 'retry'>;
+
 /** The record of a run that has ended, with the time of its retry if it gets one. */
-export function withRetry(run: CronRunRecord, job: CronDefinition, log: JobLog): CronRunRecord {
+export function withRetry(run: CronRunRecord, job: Job, log: Pick<JobLog, 'warn'>): CronRunRecord {
   if (!run.retry || !job.retry || outcomeOf(run) !== 'failed') return run;
   const { attempt, attempts } = run.retry;
   const { backoffMs } = job.retry;

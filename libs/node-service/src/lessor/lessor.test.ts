@@ -1,44 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { SHARE_MS, WORK_PER_STEP } from '@latchkey/scheduler';
 import { leaseId } from '@latchkey/state-machine';
-import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN, OVERLOADED } from './test-support/local-log.js';
-import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { Lessor } from './lessor.js';
+import { NO_LEADER, OUTCOME_UNKNOWN, OVERLOADED } from './test-support/local-log.js';
+import { LEASE, TTL_MS, world } from './test-support/lessor-world.js';
 
-const LEASE = leaseId('0000000000000001');
 const OTHER = leaseId('0000000000000002');
-const TTL_MS = 1_000;
 const LONG_TTL_MS = 60_000;
 /** FAILURE-MODES 40: never later than this after its time. */
 const MAX_LATE_MS = 2_000;
 /** No renewal waits longer for an entry of another. */
 const SHORT_WAIT_MS = 20;
-
-function world(hasStandbys = false) {
-  const clock = new VirtualClock();
-  const log = new LocalLog();
-  const quorum = { isReachable: true, confirmations: 0 };
-  /** Null: proposals are applied at once. */
-  const slow: { waiting: (() => void)[] | null } = { waiting: null };
-  const lessor = new Lessor({
-    clock,
-    hasStandbys,
-    reader: log.machine,
-    propose: async (commands) => {
-      const { waiting } = slow;
-      if (waiting !== null) await new Promise<void>((resolve) => waiting.push(resolve));
-      return log.propose(commands);
-    },
-    confirmLeadership: async () => {
-      quorum.confirmations += 1;
-      if (!quorum.isReachable) throw NO_LEADER;
-    },
-  });
-  log.onApply((result) => lessor.applied(result.leaseChanges));
-  const grant = (id = LEASE, ttlMs = TTL_MS) => log.apply([{ type: 'leaseGrant', leaseId: id, ttlMs }]);
-  const lives = (id = LEASE): boolean => log.machine.lease(id) !== null;
-  return { clock, log, quorum, slow, lessor, grant, lives };
-}
 
 describe('a lease that nobody renews', () => {
   it('ends after its TTL, not before', async () => {

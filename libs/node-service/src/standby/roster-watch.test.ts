@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ListedProcess, ProcessState, RosterView } from '@latchkey/replica';
-import { FORGET_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from './election-times.js';
+import { BEAT_MS, FORGET_MS, LOADING_SILENCE_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from './election-times.js';
 import { RosterWatch } from './roster-watch.js';
 
 const viewOf = (state: ProcessState, rest: Partial<ListedProcess> = {}): RosterView => ({
@@ -114,4 +114,92 @@ it.for([
   for (const heartbeat of ['0', '1', '1']) watch.take(viewOf('active', { heartbeat }), silentMs);
   for (const pausedMs of [null, FORGET_MS]) watch.take(viewOf('active', { heartbeat: null }), pausedMs);
   expect(watch.view.processes.map((listed) => watch.isObsolete(listed))).toEqual([isObsolete]);
+});
+
+/** A watch at the address `here` that has seen these views, and then the last one again after a pause. */
+function afterSilence(silentMs: number, ...views: readonly RosterView[]): RosterWatch {
+  const watch = new RosterWatch(() => true, ['here']);
+  for (const view of views) watch.take(view, 0);
+  watch.take(watch.view, silentMs);
+  return watch;
+}
+
+const NEW_STORE: RosterView = { owner: null, unlistedHeartbeat: null, processes: [] };
+const unlisted = (unlistedHeartbeat: string): RosterView => ({
+  owner: 'lone',
+  unlistedHeartbeat,
+  processes: viewOf('standby').processes,
+});
+const loadingAt = (addresses: string[], isPooled = true): RosterView =>
+  viewOf('loading', { isPooled, contact: { addresses, publicKey: 'a' } });
+const besideStandby = (view: RosterView, publicKey: string): RosterView => ({
+  ...view,
+  processes: [...viewOf('standby', { id: 'b', contact: { addresses: [], publicKey } }).processes, ...view.processes],
+});
+
+it.each([
+  ['a new store', NEW_STORE],
+  ['an earlier process without standbys', unlisted('1')],
+  ['a stopped owner', viewOf('stopping')],
+])('takes over at once from %s', (_what, view) => {
+  expect(afterSilence(0, view).vacancy(true)).not.toBeNull();
+});
+
+it.each([
+  ['a later process without standbys', SILENCE_MS, [NEW_STORE, unlisted('1'), unlisted('2')]],
+  ['such a process that may still load', LOADING_SILENCE_MS, [NEW_STORE, unlisted('1')]],
+  ['an owner without a session', SILENCE_MS, [besideStandby(viewOf('active', { heartbeat: null }), 'b')]],
+  ['an owner whose earlier entry lingers', SILENCE_MS, [besideStandby(viewOf('active'), 'a')]],
+  ['a pooled owner at its own address', SILENCE_MS, [loadingAt(['here'])]],
+  ['one that has claimed since its start', LOADING_SILENCE_MS, [NEW_STORE, loadingAt(['here'])]],
+  ['one with a further address', LOADING_SILENCE_MS, [loadingAt(['here', 'there'])]],
+  ['one without addresses', LOADING_SILENCE_MS, [loadingAt([])]],
+  ['one without a pooler', LOADING_SILENCE_MS, [loadingAt(['here'], false)]],
+])('on a slow database, gives %s %i ms', (_what, limitMs, views) => {
+  expect(afterSilence(limitMs - 1, ...views).vacancy(true)).toBeNull();
+  expect(afterSilence(limitMs, ...views).vacancy(true)).not.toBeNull();
+});
+
+it.each([true, false])('takes the end of a link for a crash only behind a pooler: %s', (isPooled) => {
+  const watch = afterSilence(UNLINKED_SILENCE_MS, viewOf('loading', { isPooled }));
+  expect(watch.vacancy(false)).toBeNull();
+  expect(watch.vacancy(false, true) !== null).toBe(isPooled);
+});
+
+it('excuses a missing session after a late view, until the next heartbeat', () => {
+  const watch = afterSilence(0, viewOf('active'));
+  for (const pausedMs of [null, 1]) watch.take(viewOf('active', { heartbeat: null }), pausedMs);
+  expect(watch.vacancy(false)).toBeNull();
+  for (const heartbeat of ['2', null]) watch.take(viewOf('active', { heartbeat }), 1);
+  expect(watch.vacancy(false)).not.toBeNull();
+});
+
+it.each([
+  [BEAT_MS, false, 1],
+  [BEAT_MS + 1, true, 1],
+  [SILENCE_MS, true, 0],
+])('after %i ms of silence, the owner is overdue: %s, and %i are live', (silentMs, isOverdue, liveCount) => {
+  const { isOwnerOverdue, live } = afterSilence(silentMs, viewOf('active'));
+  expect([isOwnerOverdue, live.length]).toEqual([isOverdue, liveCount]);
+});
+
+it.each([
+  ['has stopped', true, 0, [viewOf('stopping', { heartbeat: null })]],
+  ['has a new id', true, 0, [besideStandby(viewOf('active', { heartbeat: null }), 'a')]],
+  ['is silent, but has a session', false, FORGET_MS, [viewOf('active')]],
+  [
+    'is needed, and has lost its session',
+    true,
+    FORGET_MS,
+    ['1', '2', null].map((heartbeat) => viewOf('active', { heartbeat })),
+  ],
+  [
+    'is needed, and may be paused behind a pooler',
+    false,
+    FORGET_MS,
+    ['1', '2', null].map((heartbeat) => viewOf('active', { heartbeat, isPooled: true })),
+  ],
+])('forgets a process that %s: %s', (_what, isObsolete, silentMs, views) => {
+  const watch = afterSilence(silentMs, ...views);
+  expect(watch.owner && watch.isObsolete(watch.owner)).toBe(isObsolete);
 });

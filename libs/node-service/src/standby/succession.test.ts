@@ -1,14 +1,22 @@
 import type { ListedProcess } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
-import { BEAT_MS, DEFER_MS, DEPLOY_MS, ONE_WAY_MS, TAKE_BACK_MS, UNREACHABLE_MS } from './election-times.js';
+import {
+  BEAT_MS,
+  DEFER_MS,
+  DEPLOY_MS,
+  ONE_WAY_MS,
+  TAKE_BACK_MS,
+  TRIALS_AFTER_MS,
+  UNREACHABLE_MS,
+} from './election-times.js';
 import type { Stance } from './stance.js';
-import { Succession } from './succession.js';
+import { Succession, type Outlook } from './succession.js';
 
 class Process {
   unreached: readonly string[] = [];
   standbys: readonly Process[] = [];
   private readonly own: Pick<ListedProcess, 'id' | 'name' | 'contact' | 'build'>;
-  private readonly succession: Succession;
+  readonly succession: Succession;
 
   constructor(name: string, keyId = 'right') {
     const contact = { addresses: [], publicKey: name };
@@ -33,7 +41,12 @@ class Process {
     this.succession.served(this.own.id, { store: 'sound', clusterVersion: 1, keyIds, hasOldSessions });
   }
 
-  watch({ listed: owner, standbys }: Process, sees: 'link' | 'noLink' | 'vacancy', pausedMs = BEAT_MS): Stance {
+  watch(
+    { listed: owner, standbys }: Process,
+    sees: 'link' | 'noLink' | 'vacancy',
+    pausedMs = BEAT_MS,
+    outlook: Partial<Outlook> = {},
+  ): Stance {
     this.succession.sawOwner(owner.id, owner);
     return this.succession.stance({
       self: { ...this.own, state: 'standby' },
@@ -44,6 +57,7 @@ class Process {
       isOwnerOverdue: false,
       pausedMs,
       copyOf: null,
+      ...outlook,
     });
   }
 }
@@ -147,3 +161,126 @@ it.for([
     expect(wrong.listed.data?.keys).toEqual(keys);
   },
 );
+
+function pair(ownersKey = 'right'): Record<'owner' | 'self', Process> {
+  const [first, owner, self] = [new Process('first'), new Process('owner', ownersKey), new Process('self')];
+  first.serve({ hasOldSessions: true });
+  owner.watch(first, 'vacancy');
+  owner.serve({ hasOldSessions: true });
+  owner.standbys = [self];
+  return { owner, self };
+}
+
+describe('a new process without a link', () => {
+  it('displaces the owner on trial, twice at most', () => {
+    const { owner, self } = pair();
+    for (const [trial, afterMs] of TRIALS_AFTER_MS.entries()) {
+      expect(self.watch(owner, 'noLink', afterMs - 1)).toMatchObject({ isDue: false });
+      expect(self.watch(owner, 'noLink', 1)).toMatchObject({ isDue: true });
+      expect([self.listed.isOnTrial, self.succession.hasBeenReady]).toEqual([undefined, trial > 0]);
+      self.serve({ hasOldSessions: false });
+      expect(self.listed.isOnTrial).toBe(true);
+    }
+    expect(self.watch(owner, 'noLink', DEPLOY_MS).type).toBe('follow');
+  });
+
+  it.each([
+    ['vacancy', false],
+    ['noLink', true],
+  ] as const)('has no second trial after %s, with old sessions: %s', (sees, hasOldSessions) => {
+    const { owner, self } = pair();
+    self.watch(owner, sees);
+    self.serve({ hasOldSessions });
+    expect(self.watch(owner, 'noLink', DEPLOY_MS).type).toBe('follow');
+  });
+
+  it('takes back only a claim that it has lost, and has no trial after that', () => {
+    const [rival, self] = [new Process('rival'), new Process('self')];
+    rival.serve({ hasOldSessions: false });
+    expect(self.listed).toMatchObject({ hasReachedOwner: false });
+    expect(self.watch(rival, 'noLink', TAKE_BACK_MS)).toMatchObject({ isDue: false });
+    self.serve({ hasOldSessions: false });
+    expect(self.watch(rival, 'noLink', TAKE_BACK_MS)).toMatchObject({ isDue: true });
+    rival.serve({ hasOldSessions: true });
+    expect(self.watch(rival, 'noLink', DEPLOY_MS).type).toBe('follow');
+  });
+
+  it.each([
+    [{ state: 'active' }, false, true],
+    [{ state: 'active' }, true, false],
+    [{ state: 'loading' }, false, false],
+    [{ state: 'loading', isOnTrial: true }, false, true],
+    [{ state: 'stopping', isOnTrial: true }, false, false],
+  ] as const)('counts the time against an owner %j, overdue: %s', (traits, isOwnerOverdue, counts) => {
+    const { owner, self } = pair();
+    self.watch(owner, 'noLink', UNREACHABLE_MS, { owner: { ...owner.listed, ...traits }, isOwnerOverdue });
+    expect(self.listed.reachesActive).toBe(!counts);
+  });
+});
+
+it('counts a vacancy from its first sight, and again after the owner was back', () => {
+  const { owner, self } = pair();
+  owner.unreached = ['self'];
+  const types = (['vacancy', 'vacancy', 'link', 'vacancy'] as const).map(
+    (sees) => self.watch(owner, sees, ONE_WAY_MS).type,
+  );
+  expect(types).toEqual(['offer', 'claim', 'follow', 'offer']);
+});
+
+it('follows an owner without standbys', () => {
+  const { owner, self } = pair();
+  self.succession.sawOwner('unlisted', null);
+  owner.standbys = [new Process('other')];
+  expect(self.watch(owner, 'noLink', BEAT_MS, { owner: null }).type).toBe('follow');
+});
+
+it.each([
+  ['owner', 'claim'],
+  ['first', 'follow'],
+])('rescues a store only with its latest state: that of "%s"', (copyOf, type) => {
+  const { owner, self } = pair();
+  expect(self.watch(owner, 'link', BEAT_MS, { owner: { ...owner.listed, damage: 'noCopy' }, copyOf }).type).toBe(type);
+});
+
+describe('an owner with the wrong key', () => {
+  it.each([
+    [{}, 'claim'],
+    [{ connectProblem: 'refused' }, 'follow'],
+    [{ state: 'stopping' }, 'follow'],
+  ] as const)('and a standby %j: %s', (traits, type) => {
+    const { owner, self } = pair('wrong');
+    const standby: ListedProcess = { ...self.listed, state: 'standby' };
+    expect(
+      self.watch(owner, 'link', BEAT_MS, {
+        live: [
+          { ...standby, id: 'other' },
+          { ...standby, ...traits },
+        ],
+      }).type,
+    ).toBe(type);
+  });
+
+  it.each([
+    ['link', 'follow'],
+    ['vacancy', 'claim'],
+  ] as const)('and a standby that has claimed on a %s, and failed to load: %s', (sees, type) => {
+    const { owner, self } = pair('wrong');
+    self.watch(owner, 'link');
+    self.watch(owner, sees);
+    self.succession.sawOwner('self', self.listed);
+    expect(self.watch(owner, 'link').type).toBe(type);
+  });
+
+  it('knows who has the right one, also before it has tried the secrets', () => {
+    const { owner, self } = pair('wrong');
+    owner.succession.served('owner', { store: 'sound', clusterVersion: 1, keyIds: null, hasOldSessions: false });
+    self.watch(owner, 'link');
+    const needs = (one: Process, other: Process): boolean => one.succession.hasMissingKey(other.listed);
+    expect([needs(owner, self), needs(owner, owner), needs(self, self), needs(new Process('new'), self)]).toEqual([
+      true,
+      false,
+      false,
+      false,
+    ]);
+  });
+});

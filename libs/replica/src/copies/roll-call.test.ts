@@ -83,3 +83,47 @@ it.each(['server', 'tables'] as const)('still waits for a dead process if locks 
   const rollCall = withoutThird(afterSeeing(...KILLED), afterSeeing(...KILLED));
   expect(rollCall.result({ ...QUESTION, change })).toMatchObject({ witnesses: 'some', patienceMs: 5_000 });
 });
+
+it.each([
+  ['had no session', [WITH_THIRD], 0],
+  [
+    'was silent, but had a session',
+    Array.from({ length: 4 }, () => viewOf(listed('a'), listed('b'), listed('c'))),
+    2_000,
+  ],
+])('after a restart, judges the wait for a process that %s', (_what, views, patienceMs) => {
+  expect(withoutThird(afterSeeing(...views), afterSeeing(...views)).result(RESTART)).toMatchObject({ patienceMs });
+});
+
+it('waits after a known loss only to learn the lineage', () => {
+  const patienceOf = (own: RollCall): unknown =>
+    withoutThird(own, null).result({ ...QUESTION, isLossKnown: true })?.patienceMs;
+  expect([patienceOf(afterSeeing(PAIR)), patienceOf(afterSeeing())]).toEqual([0, 2_000]);
+});
+
+it('has no result before a view, and no witnesses of another store', () => {
+  const [own, other] = [afterSeeing(PAIR), afterSeeing(PAIR)];
+  expect(own.result(QUESTION)).toBeNull();
+  expect(withoutThird(own, other).result({ ...QUESTION, storeId: 'other' })).toMatchObject({ witnesses: 'none' });
+});
+
+const REPORTED = { report: { place: 'new', from: null } };
+const STALE = { report: { place: 'old', from: null } };
+
+it.each<readonly [string, string, readonly Partial<ListedProcess>[]]>([
+  ['is not listed', 'some', []],
+  ['has a session, but has not compared this place', 'some', [STALE]],
+  ['has reported under one of two ids', 'all', [REPORTED, STALE]],
+  ['runs 0.6 under one of two ids', 'all', [{}, { heartbeat: null }]],
+  ['has stopped without a report', 'sole', [STALE, { ...STALE, state: 'stopping' }]],
+])('keeps through a new session that a peer %s: %s', (_what, witnesses, entries) => {
+  const own = afterSeeing(PAIR, PAIR);
+  own.take(viewOf(listed('a', { report: own.report }), ...entries.map((each) => listed('b', each))), null, 0);
+  own.compared('new');
+  expect(own.result(QUESTION)).toMatchObject({ witnesses });
+});
+
+it('expects no report from a peer that had stopped, or from the owner of a new store', () => {
+  const own = afterSeeing({ ...viewOf(listed('a'), listed('b', { state: 'stopping' })), owner: null });
+  expect(own.report.from?.peers).toEqual(['a']);
+});

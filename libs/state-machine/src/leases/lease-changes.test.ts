@@ -4,6 +4,7 @@ import { key } from '../ids.js';
 import { MAX_LEASES, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
 import { StateMachine } from '../state-machine.js';
 import { enter, grant, lease, put, revoke } from '../test-support/commands.js';
+import { lockEnter, timedEnter } from '../test-support/lock-commands.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
 const TTL_MS = 10_000;
@@ -136,4 +137,40 @@ describe('checkpoint and renewal, FAILURE-MODES 40 and 41', () => {
     expect(machine.run(grant(1), revoke(1), renew(1)).outcomes[2]).toMatchObject({ code: 'LEASE_NOT_FOUND' });
     expect(machine.state.lease(lease(1))).toBeNull();
   });
+});
+
+describe('a new TTL', () => {
+  const retime = (number: number, ttlMs: number, unchangedSince: number | null = null): Command => ({
+    type: 'leaseRetime',
+    leaseId: lease(number),
+    ttlMs,
+    unchangedSince,
+  });
+
+  it.each([
+    [MIN_LEASE_TTL_MS - 1, { code: 'INVALID_TTL' }],
+    [MIN_LEASE_TTL_MS, { changed: true }],
+    [MAX_LEASE_TTL_MS, { changed: true }],
+    [MAX_LEASE_TTL_MS + 1, { code: 'INVALID_TTL' }],
+  ])('of %i ms gives %j', (ttlMs, outcome) => {
+    expect(new TestMachine().run(grant(1), retime(1, ttlMs)).outcomes[1]).toMatchObject(outcome);
+  });
+
+  it('with a condition applies once, and only to a timed hold', () => {
+    const machine = new TestMachine();
+    machine.run(grant(1), timedEnter('a', 1, 2));
+    const { revision } = machine.state;
+    const { outcomes } = machine.run(...[1, 2, 2].map((number) => retime(number, TTL_MS, revision)));
+    expect(outcomes).toMatchObject([{ code: 'LEASE_NOT_FOUND' }, { changed: true }, { code: 'REVISION_MISMATCH' }]);
+  });
+});
+
+it.each([
+  ['expired', 'queued', expire(1, 1)],
+  ['revoked', 'acquired', revoke(1)],
+])('after a lease with a lock delay is %s, a rival is %s', (reason, type, end) => {
+  const machine = new TestMachine();
+  machine.run(grant(1), grant(2), lockEnter('a', 1, { delayMs: TTL_MS }));
+  expect(machine.run(end).leaseChanges[0]).toMatchObject({ type: 'ended', reason });
+  expect(machine.do(enter('a', 2))).toMatchObject({ type });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstRevision, MAX_CLOCK_DIFFERENCE_MS, type RevisionBounds } from './first-revision.js';
+import { firstRevision, MAX_CLOCK_DIFFERENCE_MS, revisionAfterRestart, type RevisionBounds } from './first-revision.js';
 
 const at = (nowMs: number): RevisionBounds => ({
   issued: 42,
@@ -24,4 +24,18 @@ describe('the first revision of a new history', () => {
     expect(() => firstRevision(bounds)).toThrow(reason);
     expect(firstRevision({ ...bounds, declaredRevision: 1_000 })).toBe(1_000);
   });
+});
+
+it('never chooses a revision that was issued', () => {
+  expect(firstRevision({ ...at(NOW_MS), declaredRevision: 1 })).toBe(43);
+  expect(() => firstRevision({ ...at(NOW_MS), issued: firstRevision(at(NOW_MS)) })).toThrow('is ahead of the clock');
+});
+
+it('takes a fixed step after a restart only if the clock is unusable, and warns', () => {
+  const warnings: string[] = [];
+  const after = (bounds: RevisionBounds): number =>
+    revisionAfterRestart(bounds, (problem) => void warnings.push(problem));
+  expect(after({ ...at(NOW_MS), processNowMs: NOW_MS - MAX_CLOCK_DIFFERENCE_MS })).toBe(firstRevision(at(NOW_MS)));
+  expect(after(at(0))).toBe(100_000_042);
+  expect(warnings).toEqual([expect.stringContaining('is ahead of the clock')]);
 });

@@ -1,0 +1,98 @@
+import { leaseId, type Command } from '@latchkey/state-machine';
+import { describe, expect, it } from 'vitest';
+import { LEASE, TTL_MS, world } from './test-support/lessor-world.js';
+import { OUTCOME_UNKNOWN, OVERLOADED } from './test-support/local-log.js';
+
+const OTHER = leaseId('0000000000000002');
+const CHECKPOINT: Command = { type: 'leaseCheckpoint', leaseId: LEASE, remainingTtlMs: 400, lessorTerm: 1 };
+const retime = (ttlMs: number): Command => ({ type: 'leaseRetime', leaseId: LEASE, ttlMs, unchangedSince: null });
+
+function leading(ttlMs: number = TTL_MS): ReturnType<typeof world> {
+  const parts = world();
+  parts.lessor.start(1);
+  parts.grant(LEASE, ttlMs);
+  return parts;
+}
+
+describe('a new TTL', () => {
+  it.each([200, 5_000])('of %i ms is promised at once, and counts from its entry', async (ttlMs) => {
+    const { clock, log, lessor, lives } = leading();
+    await clock.advance(100);
+    log.apply([retime(ttlMs)]);
+    expect(lessor.remaining([LEASE, OTHER])).toEqual([{ ttlMs, remainingMs: ttlMs }, null]);
+    await clock.advance(ttlMs - 1);
+    expect(lives()).toBe(true);
+    await clock.advance(1);
+    expect(lives()).toBe(false);
+  });
+
+  it('after a checkpoint is promised only once the lessor has renewed it with a quorum', async () => {
+    const { clock, log, lessor, quorum } = leading();
+    quorum.isReachable = false;
+    log.apply([CHECKPOINT, retime(5_000)]);
+    expect(lessor.remaining([LEASE])).toEqual(['ending']);
+    await clock.advance(500);
+    expect(lessor.remaining([LEASE])).toEqual([{ ttlMs: 5_000, remainingMs: 500 }]);
+    quorum.isReachable = true;
+    await clock.advance(250);
+    expect(lessor.remaining([LEASE])).toEqual([{ ttlMs: 5_000, remainingMs: 4_800 }]);
+  });
+});
+
+describe('an expiry', () => {
+  it('in flight lets no renewal succeed', async () => {
+    const { clock, lessor, slow } = leading(500);
+    slow.waiting = [];
+    await clock.advance(500);
+    expect(await lessor.renew([LEASE])).toEqual(['ending']);
+  });
+
+  it.each([
+    [OUTCOME_UNKNOWN, 'ending'],
+    [OVERLOADED, { ttlMs: 500, remainingMs: 500 }],
+  ])('that fails with %s makes a renewal %j', async (error, response) => {
+    const { clock, log, lessor, lives } = leading(500);
+    log.failure = { error, isApplied: false };
+    await clock.advance(500);
+    expect(await lessor.renew([LEASE])).toEqual([response]);
+    log.failure = null;
+    await clock.advance(100);
+    expect(lives()).toBe(response !== 'ending');
+  });
+
+  it('that the log refuses is repeated after a pause, and none follows the end', async () => {
+    const { clock, log, lives } = leading(500);
+    log.term = 2;
+    await clock.advance(520);
+    log.term = 1;
+    await clock.advance(1_000);
+    expect([lives(), log.proposed.length]).toEqual([false, 2]);
+  });
+});
+
+describe('a new leader', () => {
+  it.each([
+    [[], []],
+    [[CHECKPOINT], ['leaseRenew']],
+  ])('renews through the log only after a checkpoint: %#', async (before, proposed) => {
+    const { log, lessor } = leading();
+    for (const command of before) log.apply([command]);
+    lessor.start(1);
+    await lessor.renew([LEASE]);
+    expect(log.proposed.map(({ type }) => type)).toEqual(proposed);
+  });
+
+  it('knows which holders have reached it, and when they are more than half', async () => {
+    const { clock, lessor, grant } = leading();
+    grant(OTHER);
+    lessor.start(1);
+    await clock.advance(10);
+    for (const id of [LEASE, OTHER]) {
+      expect([lessor.hasHeardFromMost, lessor.isRenewedSince(id, 0)]).toEqual([false, false]);
+      await lessor.renew([id]);
+    }
+    expect([lessor.hasHeardFromMost, lessor.isRenewedSince(LEASE, 0)]).toEqual([true, true]);
+    lessor.stop();
+    expect([lessor.hasHeardFromMost, lessor.isRenewedSince(LEASE, 0), lessor.countedLeases]).toEqual([false, false, 0]);
+  });
+});
