@@ -48,6 +48,15 @@ describe('a store that is rolled back under a running node', () => {
     await expectWriteToSurvive();
   });
 
+  it('is marked although the node is one of two voters, so that the quorum needs it', async () => {
+    await cluster.outcome(leader.replica.changeMembership({ type: 'remove', node: behind.id }));
+    rollBack();
+    failWrite();
+    await cluster.clock.advance(LONG_MS);
+    expect(lost.events).toContain('rejoining: corrupt');
+    expect(phaseOf(lost)).toBe('rejoining');
+  });
+
   it('is marked when it rejects the next append as a bug of its caller', async () => {
     rollBack();
     void leader.propose('next').catch(() => undefined);

@@ -54,10 +54,11 @@ describe('a cluster that is recreated under its clients', () => {
   });
 
   it('is noticed by its id when no revision is lower than before', async () => {
-    const { client, recreate } = await startCluster();
+    const { url, client, recreate } = await startCluster();
     const keys = client.kv.watch('k');
     await keys.opened;
     await recreate();
+    await callNode(url, 'PUT', '/v1/kv/k', { value: 'of the new history' });
     await expect(keys.next()).rejects.toMatchObject(HISTORY_CHANGED);
   });
 
@@ -72,8 +73,8 @@ describe('a cluster that is recreated under its clients', () => {
       return (await stream.until(1).finally(() => stream.close()))[0]?.data;
     };
     for (const [query, id] of [
-      ['', '9'],
       [`?historyId=${oldId}`, '1'],
+      ['', '9'],
     ] as const) {
       const headers = { 'last-event-id': id };
       expect(await firstEvent(query, headers)).toMatchObject({ type: 'reset', entries: [{ key: 'new' }] });

@@ -144,3 +144,13 @@ it.each([undefined, { stages: [], ifRunning: true }])(
     expect((await send()).body).toEqual(first);
   },
 );
+
+it.for(['import', 'rollback'])('a revert by %s aborts the roll-out of the reverted value', async (how) => {
+  const { config } = await setting();
+  const { revision } = await config.set('limits/max', 1);
+  await config.live('limits');
+  const rollout = await config.rollout([{ key: 'limits/max', value: 2 }], { stages: [1], bakeMs: 3_600_000 });
+  if (how === 'import') await config.import('limits: { max: 1 }', { format: 'yaml' });
+  else await config.rollbackAll({ toRevision: revision });
+  expect(await rollout.status()).toMatchObject({ abort: { cause: 'overwritten' } });
+});

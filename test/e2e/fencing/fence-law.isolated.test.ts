@@ -40,6 +40,15 @@ describe('a fenced write that reports success was fenced', () => {
     await expect(write).rejects.toThrow(/token 1 is older.*its writes may be stored/);
   });
 
+  it("after the callback's own commit", async () => {
+    const write = fencedWrite(await database.client(), fence(1), async (db) => {
+      await db.query('COMMIT');
+      await overtake();
+      await insert(db, 'stale');
+    });
+    await expect(write).rejects.toThrow(StaleFencingTokenError);
+  });
+
   it("after a rollback to a savepoint of the caller's transaction", async () => {
     const client = await database.client();
     await client.query('BEGIN; SAVEPOINT earlier');

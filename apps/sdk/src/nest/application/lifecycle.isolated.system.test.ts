@@ -16,6 +16,7 @@ import {
   type LeaderContext,
 } from '../index.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
+import { LatchkeyExplorer } from './latchkey.explorer.js';
 
 useReplicas();
 
@@ -148,6 +149,22 @@ it('logs a shutdown that outlasts its time limit in a hook', async () => {
   await eventually(() => expect(logged).toEqual([expect.stringContaining('a shutdown hook is slow or has thrown')]));
   destroy.open();
   await closing;
+});
+
+it('starts a method once although a microservice calls every hook twice', async () => {
+  const calls = vi.fn();
+  class Cache {
+    @OnConfigChange('shop') changed() {
+      calls();
+    }
+  }
+  const explorer = (await startReplica({ providers: [Cache] })).get(LatchkeyExplorer);
+  await explorer.prepare();
+  await explorer.start();
+  await (await cluster.connect()).config('shop').set('a', 1);
+  await eventually(() => expect(calls).toHaveBeenCalled());
+  await cluster.advanceTime(1_000);
+  expect(calls).toHaveBeenCalledOnce();
 });
 
 it('logs a change handler that returns an Observable', async () => {

@@ -1,4 +1,4 @@
-import { Controller, Get, GoneException, Param } from '@nestjs/common';
+import { Controller, Get, GoneException, Param, type ArgumentsHost } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { Latchkey } from '../../index.js';
@@ -54,4 +54,13 @@ it('responds with 409 for the refusal of fenceSql, unless the application has ch
     (await fetch(`${await app.getUrl()}/${path}`, { headers: { connection: 'close' } })).json();
   expect(await get('refused')).toMatchObject({ statusCode: 409, code: 'STALE_FENCING_TOKEN' });
   expect(await get('chosen')).toMatchObject({ statusCode: 410 });
+});
+
+it('shows a GraphQL caller nothing about the holder', async () => {
+  await (await cluster.connect()).lock('orders/1').acquire({ owner: 'billing' });
+  const host = { getType: () => 'graphql' } as ArgumentsHost;
+  const refused = (await cluster.connect()).lock('orders/1').acquire({ waitMs: 0 });
+  const shown = refused.catch((error) => new LatchkeyExceptionFilter().catch(error, host));
+  await expect(shown).rejects.toThrow(/^lock "orders\/1" is held by another caller$/);
+  await expect(shown).rejects.not.toHaveProperty('details');
 });

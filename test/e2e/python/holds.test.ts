@@ -1,0 +1,71 @@
+// @module-tag python3
+// @module-tag linux
+import { once } from 'node:events';
+import { createConnection, createServer, type AddressInfo, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { connect, type Latchkey } from '@latchkey/sdk';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
+import { Program } from '../../support/launcher/program.js';
+
+let node: MemoryNode;
+let latchkey: Latchkey;
+
+beforeAll(async () => {
+  node = await startMemoryNode();
+  latchkey = await connect({ endpoints: [node.url], sessionTtlMs: 60_000 });
+});
+afterAll(async () => {
+  await latchkey.close();
+  await node.stop();
+});
+
+/** Runs `body` while Python holds the lock `name`. */
+function holding(name: string, body: string, url = node.url): Program {
+  const script = `import os, time, latchkey
+with latchkey.Client(["${url}"], ttl=60, timeout=60) as client, client.lock("${name}", wait=600) as lock:${body}
+  os._exit(0)`;
+  const env = { ...process.env, PYTHONPATH: join(import.meta.dirname, '../../../examples/python') };
+  const python = new Program('python3', ['-Buc', script], { env });
+  onTestFinished(async () => void (await python.stop()));
+  return python;
+}
+
+it('after a fork, only the parent holds the lock', async () => {
+  const body = `
+  if os.fork() != 0: os.wait()
+  print(lock.lost.is_set())`;
+  expect(await holding('forked', body).ended).toMatchObject({ stdout: 'True\nFalse\n' });
+});
+
+it('a sleep of macOS, which only CLOCK_MONOTONIC counts, ends the hold', async () => {
+  const body = `
+  print(lock.lost.is_set())
+  awake = time.clock_gettime(time.CLOCK_BOOTTIME) + 3600
+  del time.CLOCK_BOOTTIME
+  time.clock_gettime = lambda clock: awake
+  print(lock.lost.is_set())`;
+  expect(await holding('asleep', body).ended).toMatchObject({ stdout: 'False\nTrue\n' });
+});
+
+it('a waiter keeps its position when a proxy drops its request', async () => {
+  const waits: Socket[] = [];
+  const proxy = createServer((client) => {
+    const upstream = createConnection(Number(new URL(node.url).port), '127.0.0.1');
+    client.on('data', (bytes) => bytes.includes('/acquire') && waits.push(client));
+    client.on('error', String).on('close', () => upstream.destroy());
+    client.pipe(upstream.on('error', String)).pipe(client);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void proxy.close());
+  const lock = latchkey.lock('proxied');
+  const holder = await lock.acquire();
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  const python = holding('proxied', '\n  print(lock.fencing_token)', url);
+  await expect.poll(async () => (await lock.inspect()).queue).toHaveLength(1);
+  const [entry] = (await lock.inspect()).queue;
+  for (const socket of waits.splice(0)) socket.destroy();
+  await expect.poll(() => waits.length).toBeGreaterThan(0);
+  await holder.release();
+  expect(await python.ended).toMatchObject({ stdout: `${entry?.fencingToken}\n` });
+});
