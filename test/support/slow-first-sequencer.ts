@@ -16,7 +16,7 @@ const SLOW_FILES = [
   'repo/docs/site/browser.',
   'raft/simulation/fleet.',
   'raft/simulation/partitions.',
-  'raft/mutation/sample.',
+  'raft/mutation/mutants.release.',
   'distribution/packages/older-peers.',
 ];
 

@@ -13,6 +13,7 @@ export const CLAIM_MUTANTS = [
     ...READS,
     find: "round.claim !== 'confirmed' && isQuorumByItself(state)",
     replace: 'false',
+    undoes: { release: '0.6.0', fix: 'a sole voter confirms its claim before it reads or renews' },
   },
   {
     id: 'sole-voter-renews-unconfirmed',
@@ -22,6 +23,7 @@ export const CLAIM_MUTANTS = [
     replace:
       "return this.status().role === 'leader' && this.status().progress.length === 0 ? Promise.resolve() : confirmLeadership(",
     tests: CHECKS.tests,
+    undoes: { release: '0.6.0', fix: 'a sole voter confirms its claim before it reads or renews' },
   },
   {
     id: 'learner-replaces-the-store',

@@ -11,7 +11,8 @@ export const CRON_MUTANTS = [
     file: 'libs/job-status/src/cron/outcomes.ts',
     find: "outcomeOf(run) === 'crashed'",
     replace: "outcomeOf(run) !== 'lostLock'",
-    tests: RUNS,
+    tests: ['apps/sdk/src/cron/cron-run.test.ts', '--testNamePattern=closes the pool under the run'],
+    undoes: { release: '0.6.0', fix: 'with catchUp, a deploy loses no run' },
   },
   {
     id: 'stop-not-stored',
@@ -27,7 +28,8 @@ export const CRON_MUTANTS = [
     file: 'apps/sdk/src/cron/run-machine.ts',
     find: " || (stop && type === 'threw')",
     replace: '',
-    tests: RUNS,
+    tests: ['apps/sdk/src/cron/cron-run.test.ts', '--testNamePattern=closes the pool under the run'],
+    undoes: { release: '0.6.0', fix: 'with catchUp, a deploy loses no run' },
   },
   {
     id: 'hung-run-ends-the-schedule',
@@ -35,7 +37,8 @@ export const CRON_MUTANTS = [
     file: 'apps/sdk/src/cron/run-machine.ts',
     find: ", { type: 'abandon' }]",
     replace: ']',
-    tests: RUNS,
+    tests: ['apps/sdk/src/cron/cron-run.test.ts', '--testNamePattern=does not end the schedule after an unlock'],
+    undoes: { release: '0.6.0', fix: 'neither a hung run nor a clock that is put back ends a schedule' },
   },
   {
     id: 'hung-run-overlaps-unasked',
@@ -91,7 +94,8 @@ export const CRON_MUTANTS = [
     file: 'apps/sdk/src/cron/decision.ts',
     find: 'job.catchUp && isOrphaned(view, moment)',
     replace: 'false',
-    tests: RUNS,
+    tests: ['apps/sdk/src/cron/cron-run.test.ts', '--testNamePattern=hands a run that saves'],
+    undoes: { release: '0.6.0', fix: 'with catchUp, a deploy loses no run' },
   },
   {
     id: 'pause-ignored',
@@ -187,7 +191,8 @@ export const CRON_MUTANTS = [
     file: 'apps/sdk/src/cron/cron-scheduler.ts',
     find: 'nowMs < this.#lastReadMs',
     replace: 'false',
-    tests: FOUND,
+    tests: ['apps/sdk/src/cron/record-changes.test.ts', '--testNamePattern=follows a clock that is put back'],
+    undoes: { release: '0.6.0', fix: 'neither a hung run nor a clock that is put back ends a schedule' },
   },
   {
     id: 'late-run-repeats-misses',

@@ -34,7 +34,8 @@ export const FENCING_MUTANTS = [
     file: `${FENCING}/fenced-transaction.ts`,
     find: "state !== 'current' || ",
     replace: '',
-    tests: LAW,
+    tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=own commit'],
+    undoes: { release: '0.8.0', fix: 'fencedWrite checks the token again' },
   },
   {
     id: 'fence-trusts-outer-savepoints',
@@ -42,7 +43,8 @@ export const FENCING_MUTANTS = [
     file: `${FENCING}/fenced-transaction.ts`,
     find: ' || transaction.isInherited',
     replace: '',
-    tests: LAW,
+    tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=after a rollback to a savepoint'],
+    undoes: { release: '0.8.0', fix: 'fencedWrite checks the token again' },
   },
   {
     id: 'fence-ignores-rollback',
@@ -51,6 +53,7 @@ export const FENCING_MUTANTS = [
     find: "if (state === 'aborted') onRolledBack();",
     replace: '',
     tests: only('swallows an error'),
+    undoes: { release: '0.7.0', fix: 'fencedWrite reports no success after a swallowed error' },
   },
   {
     id: 'fence-commits-after-error',
@@ -67,6 +70,7 @@ export const FENCING_MUTANTS = [
     find: 'await previous;',
     replace: '',
     tests: only('concurrent calls'),
+    undoes: { release: '0.7.0', fix: 'fencedWrite leaves the writes of other requests alone' },
   },
   {
     id: 'fence-loan-never-ends',
@@ -98,7 +102,8 @@ export const FENCING_MUTANTS = [
     file: `${FENCING}/released-forms.ts`,
     find: 'if (first.canBeAsked) await checkInPool(pool, fence);',
     replace: '',
-    tests: LAW,
+    tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=after the time limit'],
+    undoes: { release: '0.8.0', fix: 'fencedWrite checks the token again' },
   },
   {
     id: 'fence-trusts-hidden-pool',
@@ -114,6 +119,7 @@ export const FENCING_MUTANTS = [
     file: `${FENCING}/connections.ts`,
     find: "await runner.query('ROLLBACK');",
     replace: '',
-    tests: LAW,
+    tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=leaves no failed transaction'],
+    undoes: { release: '0.8.0', fix: "fencedWrite returns no connection to TypeORM's pool in a failed transaction" },
   },
 ];

@@ -8,7 +8,8 @@ export const FRESHNESS_MUTANTS = [
     file: 'apps/sdk/src/watch/cluster-contact.ts',
     find: 'nowMs - this.#ranAtMs >= PAUSE_MS',
     replace: 'false',
-    tests,
+    tests: ['test/e2e/live/freshness.test.ts', '--testNamePattern=staleMs covers'],
+    undoes: { release: '0.8.0', fix: 'staleMs counts from the last confirmation' },
   },
   {
     id: 'freshness-suspend-uncounted',
@@ -16,7 +17,8 @@ export const FRESHNESS_MUTANTS = [
     file: 'apps/sdk/src/watch/cluster-contact.ts',
     find: 'monotonicMs + this.#suspendedMs',
     replace: 'monotonicMs',
-    tests,
+    tests: ['test/e2e/live/freshness.test.ts', '--testNamePattern=staleMs covers'],
+    undoes: { release: '0.8.0', fix: 'staleMs counts from the last confirmation' },
   },
   {
     id: 'freshness-from-response',
@@ -24,7 +26,8 @@ export const FRESHNESS_MUTANTS = [
     file: 'apps/sdk/src/watch/cluster-contact.ts',
     find: 'reading.then(() => askedAtMs)',
     replace: 'reading.then(() => this.nowMs())',
-    tests,
+    tests: ['test/e2e/live/freshness.test.ts', '--testNamePattern=waited in a buffer'],
+    undoes: { release: '0.8.0', fix: 'staleMs counts from the last confirmation' },
   },
   {
     id: 'freshness-never-expires',

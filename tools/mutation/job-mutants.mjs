@@ -3,6 +3,8 @@ const FAULTS = ['apps/sdk/src/partitions/faults.system.test.ts'];
 const MOVES = ['apps/sdk/src/partitions/moves.system.test.ts'];
 const simulated = (incident) => [
   'test/simulator/partitions/availability.system.test.ts',
+  // Further seeds, so that no kill depends on the one of the gate.
+  'test/simulator/partitions/availability.release.test.ts',
   `--testNamePattern=${incident}`,
 ];
 const ASSIGNMENT = ['apps/sdk/src/partitions/assignment.test.ts'];

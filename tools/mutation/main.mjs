@@ -1,20 +1,32 @@
-// `npm run mutate`: applies each mutant in turn and runs the suite until it fails. Exit 1 when a mutant lives.
-import { spawn } from 'node:child_process';
+// `npm run mutate`: applies each mutant in turn and runs its tests until one fails. Exit 1 unless all are killed.
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { mutate } from './apply-mutant.mjs';
+import { copyCheckout, needsCopy, withMutantOnDisk } from './checkout-copy.mjs';
+import { Judge } from './judge.mjs';
 import { MUTANTS } from './mutants.mjs';
+import { SEARCHES } from './searches.mjs';
+import { PATTERN_FLAG } from './verdict.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const VITEST = fileURLToPath(new URL('../../node_modules/vitest/vitest.mjs', import.meta.url));
-/** Seeds that a mutant must survive to be called alive. */
-const SIMULATION = ['tools/simulate.mjs', '--seeds', '1..60', '--seconds', '30', '--stop'];
-const USAGE = 'usage: npm run mutate -- [--only ID]… [--sample COUNT] [--sample-seed N] [--no-simulation]';
+const ANY_VIOLATION = /is broken/;
+const LABELS = { failed: 'killed ', passed: 'ALIVE  ', unclear: 'UNCLEAR' };
+const USAGE = `usage: npm run mutate -- [options]
+
+  --only ID        this mutant; may be repeated
+  --fixes          the mutants that undo a safety fix of the changelog
+  --searches       the mutants that the simulator's invariants must kill, by simulation alone
+  --sample COUNT   so many, chosen by --sample-seed N
+  --no-simulation  by tests alone
+  --timeout S      gives up a run or a search after so many seconds (3600)`;
 
 const { values } = parseArgs({
   options: {
     only: { type: 'string', multiple: true },
+    fixes: { type: 'boolean', default: false },
+    searches: { type: 'boolean', default: false },
+    timeout: { type: 'string', default: '3600' },
     sample: { type: 'string' },
     'sample-seed': { type: 'string' },
     'no-simulation': { type: 'boolean', default: false },
@@ -27,101 +39,89 @@ if (values.help) {
   process.exit(0);
 }
 
+const timeoutMs = Number(values.timeout) * 1_000;
+const testerIn = (root) => new Judge({ script: 'test-process.mjs', root, timeoutMs });
+const simulatorWith = (mutantId) => new Judge({ script: 'search-process.mjs', root: ROOT, timeoutMs, mutantId });
+const searchesOf = (id) => SEARCHES.filter((search) => search.id === id);
+
 /** Lists of tests to try in turn. The tests beside the source kill most mutants, in a fraction of the library's time. */
-function suitesOf({ file, tests }) {
+function suitesOf({ id, file, tests }) {
   if (tests !== undefined) return [tests];
+  if (searchesOf(id).length > 0) return [];
   const lib = file.split('/').slice(0, 2).join('/');
   const whole = lib === 'libs/raft' ? [lib, 'test/raft/paper', 'test/raft/scenarios'] : [lib];
   const beside = file.replace(/\.ts$/, '.test.ts');
   return existsSync(ROOT + beside) ? [[beside], whole] : [whole];
 }
 
-/** In the output of vitest. */
-const FAILED_FILE = /FAIL.*?([\w/-]+(?:\.[\w-]+)*\.test\.ts)/;
-
-/** A mutant that does not parse, or uses a name that is gone, fails any test without testing it. */
-const INVALID_CODE = /ReferenceError: .* is not defined|Transform failed.*/;
-
-/** A mutant that makes the suite hang is noticed too. */
-const MAX_RUN_MS = 600_000;
-
-function run(args, mutantId) {
-  const env = { ...process.env, LATCHKEY_MUTANT: mutantId };
-  // A group of its own: workers that hang are ended together with their parent.
-  const child = spawn(process.execPath, args, { cwd: ROOT, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
-  const output = [];
-  child.stdout.on('data', (chunk) => output.push(chunk));
-  child.stderr.on('data', (chunk) => output.push(chunk));
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => process.kill(-Number(child.pid), 'SIGKILL'), MAX_RUN_MS);
-    child.once('error', reject);
-    child.once('close', (status) => {
-      clearTimeout(timer);
-      resolve({ passed: status === 0, isTimedOut: status === null, output: Buffer.concat(output).toString() });
-    });
-  });
+async function byTests(mutant, tests) {
+  const judge = needsCopy(mutant) ? copyTester : tester;
+  const verdict = await (needsCopy(mutant)
+    ? withMutantOnDisk(copy, mutant, () => judge.ask({ tests }))
+    : judge.ask({ tests, mutant }));
+  if (verdict.state !== 'failed') return verdict;
+  return judge.confirm(verdict, { tests: [verdict.file, ...tests.filter((word) => word.startsWith(PATTERN_FLAG))] });
 }
 
-const vitest = (paths) => [VITEST, 'run', ...paths, '--bail', '1', '--reporter', 'dot'];
-const knownToPass = new Set();
-
-/** Tests that fail or time out anyway would kill every mutant. */
-async function requirePassing(args) {
-  const command = args.join(' ');
-  if (knownToPass.has(command)) return;
-  const { passed, output } = await run(args, '');
-  knownToPass.add(command);
-  if (passed) return;
-  console.error(`${command} fails without any mutant:\n${output}`);
-  process.exit(2);
+async function bySearch(search) {
+  const mutated = simulatorWith(search.id);
+  const verdict = await mutated.ask(search);
+  await mutated.close();
+  return verdict.state === 'failed'
+    ? simulator.confirm(verdict, { runs: [verdict.run], violation: ANY_VIOLATION })
+    : verdict;
 }
 
-/** What notices it; null when nothing does. */
-async function killerOf(mutant) {
-  for (const paths of suitesOf(mutant)) {
-    const { passed, isTimedOut, output } = await run(vitest(paths), mutant.id);
-    if (passed) continue;
-    const invalid = INVALID_CODE.exec(output);
-    if (invalid !== null) {
-      console.error(`${mutant.id} is not valid code, and counts as alive: ${invalid[0]}`);
-      return null;
-    }
-    const failedFile = FAILED_FILE.exec(output)?.[1];
-    await requirePassing(vitest(failedFile === undefined ? paths : [failedFile]));
-    return failedFile ?? (isTimedOut ? 'unit tests hang' : 'unit tests');
+async function byAnyMeans(mutant) {
+  const { id, undoes } = mutant;
+  let verdict = { state: 'unclear', detail: 'only a simulation kills it' };
+  for (const tests of suitesOf(mutant)) {
+    verdict = await byTests(mutant, tests);
+    if (verdict.state !== 'passed') return verdict;
   }
-  if (values['no-simulation'] || (await run(SIMULATION, mutant.id)).passed) return null;
-  await requirePassing(SIMULATION);
-  return 'simulation';
+  // The gate must cover a safety fix, so no search may stand in for its tests.
+  if (values['no-simulation'] || undoes !== undefined || needsCopy(mutant)) return verdict;
+  return bySearch(searchesOf(id)[0] ?? { id, series: 'swarm', violation: ANY_VIOLATION });
 }
 
 function chosen() {
-  if (values.only !== undefined) return MUTANTS.filter(({ id }) => values.only.includes(id));
-  if (values.sample === undefined) return MUTANTS;
+  const all = MUTANTS.filter(({ id }) => values.only?.includes(id) ?? true)
+    .filter(({ undoes }) => !values.fixes || undoes !== undefined)
+    .filter(({ id }) => !values.searches || searchesOf(id).length > 0);
+  if (values.sample === undefined) return all;
   const seed = Number(values['sample-seed'] ?? Date.now());
-  const shuffled = MUTANTS.map((mutant, index) => ({ mutant, key: Math.imul(seed + index, 0x9e3779b1) >>> 0 }));
+  const shuffled = all.map((mutant, index) => ({ mutant, key: Math.imul(seed + index, 0x9e3779b1) >>> 0 }));
   shuffled.sort((left, right) => left.key - right.key);
-  console.log(`sample ${values.sample} of ${MUTANTS.length}, --sample-seed ${seed}`);
+  console.log(`sample ${values.sample} of ${all.length}, --sample-seed ${seed}`);
   return shuffled.slice(0, Number(values.sample)).map(({ mutant }) => mutant);
 }
 
 const mutants = chosen();
-if (mutants.length === 0 || mutants.length < new Set(values.only).size) {
+if (mutants.length === 0 || mutants.length < new Set(values.only).size || !(timeoutMs > 0)) {
   console.error(USAGE);
   process.exit(2);
 }
-// Throws for a mutant that no longer fits its source, which would otherwise fail every test and count as killed.
+// Throws for a mutant that no longer fits its source.
 for (const mutant of mutants) mutate(mutant, readFileSync(ROOT + mutant.file, 'utf8'));
-const alive = [];
+// The handlers of `exit` end the child processes and remove the copy.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+const copy = mutants.some(needsCopy) ? copyCheckout(ROOT) : null;
+const [tester, copyTester, simulator] = [testerIn(ROOT), testerIn(copy), simulatorWith('')];
+const left = new Set();
 for (const mutant of mutants) {
-  const killer = await killerOf(mutant);
-  if (killer === null) alive.push(mutant.id);
-  console.log(
-    `${killer === null ? 'ALIVE ' : 'killed'}  ${mutant.id}${killer === null ? '' : ` (${killer})`}: ${mutant.breaks}`,
-  );
+  for (const search of values.searches ? searchesOf(mutant.id) : [null]) {
+    const startMs = performance.now();
+    const { state, detail } = await (search === null ? byAnyMeans(mutant) : bySearch(search));
+    if (state !== 'failed') left.add(mutant.id);
+    console.log(
+      `${LABELS[state]} ${mutant.id} (${Math.round((performance.now() - startMs) / 1_000)} s): ${mutant.breaks}`,
+    );
+    console.log(`        ${detail}`);
+  }
 }
-console.log(`${mutants.length - alive.length} of ${mutants.length} mutants killed`);
-if (alive.length > 0) {
-  console.error(`alive: ${alive.join(', ')}`);
-  process.exit(1);
+await Promise.all([tester.close(), copyTester.close(), simulator.close()]);
+console.log(`${mutants.length - left.size} of ${mutants.length} mutants killed`);
+if (left.size > 0) {
+  console.error(`not killed: ${[...left].join(', ')}`);
+  process.exitCode = 1;
 }

@@ -5,10 +5,14 @@ export type Mutant = {
   /** From the root of the repository. */
   readonly file: string;
   /**
-   * Which tests notice it, where all of the library's would take long: as for vitest. Absent: all of them.
-   * They must run the file in their own process: a built node or CLI is not mutated.
+   * The paths of the tests that kill it, and at most one `--testNamePattern=…`.
+   * Absent: its search in searches.mjs, or else all tests of its library.
    */
   readonly tests?: readonly string[];
+  /** The built program through which its tests reach the file. Absent: they import the file. */
+  readonly built?: 'server' | 'cli' | 'sdk';
+  /** The safety fix of the changelog that it takes back. Its tests are then files of the gate. */
+  readonly undoes?: { readonly release: string; readonly fix: string };
   readonly find: string;
   readonly replace: string;
 };

@@ -14,6 +14,12 @@ import { POOLER_MUTANTS } from './pooler-mutants.mjs';
 import { STANDBY_MUTANTS } from './standby-mutants.mjs';
 import { EARLY_RENEWAL_MUTANTS } from './early-renewal-mutants.mjs';
 import { TAKEOVER_MUTANTS } from './takeover-mutants.mjs';
+import { FIXES_0_2 } from './fixes/0.2.0.mjs';
+import { FIXES_0_3 } from './fixes/0.3.0.mjs';
+import { FIXES_0_4 } from './fixes/0.4.0.mjs';
+import { FIXES_0_5 } from './fixes/0.5.0.mjs';
+import { FIXES_0_6 } from './fixes/0.6.0.mjs';
+import { FIXES_0_7 } from './fixes/0.7.0.mjs';
 
 const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
   (part) => `libs/storage-postgres/src/postgres-log-store${part}.system.test.ts`,
@@ -40,6 +46,12 @@ export const MUTANTS = [
   ...COPY_MUTANTS,
   ...TAKEOVER_MUTANTS,
   ...EARLY_RENEWAL_MUTANTS,
+  ...FIXES_0_2,
+  ...FIXES_0_3,
+  ...FIXES_0_4,
+  ...FIXES_0_5,
+  ...FIXES_0_6,
+  ...FIXES_0_7,
   // ── Raft: terms, votes, elections ────────────────────────────────────────────────────────────────────────────────
   {
     id: 'append-ignores-older-term',
@@ -80,9 +92,10 @@ export const MUTANTS = [
     id: 'rollback-not-recorded',
     breaks: 'a node whose store was rolled back votes after its restart (FAILURE-MODES 32)',
     file: 'libs/replica/src/driver/history-loss.ts',
-    tests: ['test/simulator/rolled-back-store.test.ts'],
     find: 'identity.markLost(loss.reason).then(',
     replace: 'Promise.resolve().then(',
+    tests: ['libs/replica/src/cluster-rollback.test.ts', '--testNamePattern=when a reload shows it'],
+    undoes: { release: '0.3.0', fix: 'a node records that its store was replaced by an older copy' },
   },
   {
     id: 'vote-for-an-older-last-term',
@@ -389,6 +402,7 @@ export const MUTANTS = [
     tests: ['libs/replica/src/cluster-identity-snapshot.system.test.ts'],
     find: ' && mayFollow(claim, known.record)',
     replace: '',
+    undoes: { release: '0.6.0', fix: 'a node that has installed a snapshot refuses a voter that was rolled back' },
   },
   {
     id: 'snapshot-forgotten-by-a-restart',
@@ -985,6 +999,7 @@ export const MUTANTS = [
     tests: ['libs/node-service/src/lessor/lease-client.test.ts'],
     find: "answer !== 'ending' &&",
     replace: "answer === 'gone' &&",
+    undoes: { release: '0.2.0', fix: 'a node renews no lease whose revocation it has acknowledged' },
   },
   {
     id: 'members-told-only-with-a-leader',
@@ -1207,6 +1222,9 @@ export const MUTANTS = [
     file: 'libs/state-machine/src/rollouts/trust.ts',
     find: 'rollout.isAuthenticated &&',
     replace: 'false &&',
+    tests: ['test/e2e/auth/instances-trust.test.ts', '--testNamePattern=survives the rotation'],
+    built: 'server',
+    undoes: { release: '0.4.0', fix: 'a roll-out follows the permissions of its author and its instances' },
   },
   // ── Recovery times and shutdown ───────────────────────────────────────────────────────────────────────────────────
   {

@@ -29,6 +29,7 @@ export const POOLER_MUTANTS = [
     find: '${hasPid} AND ${hasLoginMark}',
     replace: 'true',
     tests: ON_WIRE,
+    undoes: { release: '0.7.0', fix: "a node leaves no settings on a pooler's sessions" },
   },
   {
     id: 'matching-pid-taken-for-proof',
@@ -36,7 +37,11 @@ export const POOLER_MUTANTS = [
     file: `${STORAGE}/connection/session-setup.ts`,
     find: ' AND ${hasLoginMark}',
     replace: '',
-    tests: [`${STORAGE}/connection/store-connection.system.test.ts`],
+    tests: [
+      'libs/storage-postgres/src/connection/store-connection.system.test.ts',
+      '--testNamePattern=whose process id',
+    ],
+    undoes: { release: '0.8.0', fix: 'a pooler whose process id matches is not taken for a direct connection' },
   },
   {
     id: 'setting-outlasts-its-transaction',
@@ -45,6 +50,7 @@ export const POOLER_MUTANTS = [
     find: '`SET LOCAL ${name}',
     replace: '`SET ${name}',
     tests: ON_WIRE,
+    undoes: { release: '0.7.0', fix: "a node leaves no settings on a pooler's sessions" },
   },
   {
     id: 'application-settings-inherited',

@@ -82,7 +82,8 @@ export const SDK_MUTANTS = [
     file: 'apps/sdk/src/session/kept-lease.ts',
     find: ' - suspendedMs - ',
     replace: ' - ',
-    tests: SESSIONS,
+    tests: ['apps/sdk/src/session/suspend-detector.test.ts', '--testNamePattern=fails assertHeld at once'],
+    undoes: { release: '0.2.0', fix: 'assertHeld() accounts for a suspend' },
   },
   {
     id: 'sdk-deadline-timer-set-once',

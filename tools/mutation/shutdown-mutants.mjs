@@ -1,5 +1,10 @@
 /** @param {string} kind of work, in the simulation of orderly stops */
-const simulated = (kind) => ['test/simulator/shutdown/orderly-stop.system.test.ts', `--testNamePattern=: ${kind} seed`];
+const simulated = (kind) => [
+  'test/simulator/shutdown/orderly-stop.system.test.ts',
+  // Further seeds, so that no kill depends on the one of the gate.
+  'test/simulator/shutdown/orderly-stop.release.test.ts',
+  `--testNamePattern=: ${kind} seed`,
+];
 
 export const SHUTDOWN_MUTANTS = [
   {

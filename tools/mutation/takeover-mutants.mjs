@@ -31,6 +31,8 @@ export const TAKEOVER_MUTANTS = [
     ...STANCE,
     find: "owner?.damage === 'hasCopy'",
     replace: 'false',
+    tests: ['test/raft/simulation/standbys.system.test.ts', '--testNamePattern=must not take over'],
+    undoes: { release: '0.7.0', fix: 'a pause or a takeover does not end the only good copy' },
   },
   {
     id: 'former-state-discarded',
@@ -38,6 +40,8 @@ export const TAKEOVER_MUTANTS = [
     ...ELECTION,
     find: 'this.former = candidacy;',
     replace: 'void candidacy.node.stop();',
+    tests: ['test/raft/simulation/standbys.system.test.ts', '--testNamePattern=must not take over'],
+    undoes: { release: '0.7.0', fix: 'a pause or a takeover does not end the only good copy' },
   },
   {
     id: 'stranger-claims-without-clients',

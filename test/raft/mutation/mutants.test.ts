@@ -2,10 +2,15 @@ import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { mutate } from '../../../tools/mutation/apply-mutant.mjs';
-import { MUTANTS } from '../../../tools/mutation/mutants.mjs';
+import { MUTANTS, type Mutant } from '../../../tools/mutation/mutants.mjs';
+import { SEARCHES } from '../../../tools/mutation/searches.mjs';
+import { PATTERN_FLAG, verdictOf } from '../../../tools/mutation/verdict.mjs';
+import { kindOf } from '../../support/suites.js';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const LEAST_MUTANTS = 25;
+
+const pathsOf = ({ tests = [] }: Mutant): string[] => tests.filter((word) => !word.startsWith(PATTERN_FLAG));
 
 describe('mutants', () => {
   it('are many, and each has a name of its own', () => {
@@ -20,7 +25,40 @@ describe('mutants', () => {
   });
 
   it('name only test files that exist', () => {
-    const paths = MUTANTS.flatMap(({ tests = [] }) => tests).filter((word) => !word.startsWith('--testNamePattern='));
-    expect(paths.filter((path) => !existsSync(ROOT + path))).toEqual([]);
+    expect(MUTANTS.flatMap(pathsOf).filter((path) => !existsSync(ROOT + path))).toEqual([]);
+  });
+
+  it('exist for each search', () => {
+    expect(SEARCHES.filter((search) => !MUTANTS.some(({ id }) => id === search.id))).toEqual([]);
+  });
+
+  it('that undo a safety fix name files of the gate, and a release of the changelog', () => {
+    const changelog = readFileSync(`${ROOT}CHANGELOG.md`, 'utf8');
+    for (const mutant of MUTANTS) {
+      if (mutant.undoes === undefined) continue;
+      const paths = pathsOf(mutant);
+      expect(paths, mutant.id).not.toEqual([]);
+      expect(
+        paths.filter((path) => !path.endsWith('.test.ts') || kindOf(path) === 'release'),
+        mutant.id,
+      ).toEqual([]);
+      expect(changelog, mutant.id).toContain(`## ${mutant.undoes.release}`);
+    }
+  });
+});
+
+describe('the verdict on a run', () => {
+  const passed = { file: 'a.test.ts', name: 'a', state: 'passed' };
+  const failed = (message: string) => ({ ...passed, state: 'failed', errors: [{ message }] });
+
+  it.for([
+    ['passed', 'tests that pass', [passed], []],
+    ['failed', 'a failed assertion', [passed, failed('expected 1 to be 2')], []],
+    ['unclear', 'a filter that matches nothing', [{ ...passed, state: 'skipped' }], []],
+    ['unclear', 'an error outside the tests', [passed], [{ message: 'Unexpected token' }]],
+    ['unclear', 'a name that is gone', [failed('leader is not defined')], []],
+    ['unclear', 'a time-out', [failed('Test timed out in 5000ms.')], []],
+  ] as const)('is "%s" for %s', ([state, , tests, errors]) => {
+    expect(verdictOf(tests, errors).state).toBe(state);
   });
 });
