@@ -70,6 +70,33 @@ describe('an expiry', () => {
   });
 });
 
+describe('a renewal is not acknowledged', () => {
+  it('if it met an expiry that has failed since', async () => {
+    const { clock, log, lessor, slow, grant } = leading(500);
+    grant(OTHER, 900);
+    // The batch then waits for the entry that renews the other lease.
+    log.apply([{ type: 'leaseCheckpoint', leaseId: OTHER, remainingTtlMs: 800, lessorTerm: 1 }]);
+    slow.waiting = [];
+    await clock.advance(500);
+    const renewing = lessor.renew([LEASE, OTHER]);
+    log.failure = { error: OVERLOADED, isApplied: false };
+    slow.waiting.shift()?.();
+    await clock.advance(20);
+    expect(await renewing).toEqual(['ending', 'ending']);
+  });
+
+  it('while a checkpoint is in flight behind the previous renewal', async () => {
+    const { clock, log, lessor, slow } = leading(2_000);
+    log.apply([CHECKPOINT]);
+    slow.waiting = [];
+    await Promise.all([lessor.renew([LEASE]), clock.advance(1_000)]);
+    slow.waiting.shift()?.();
+    await clock.settle();
+    const [responses] = await Promise.all([lessor.renew([LEASE]), clock.advance(20)]);
+    expect(responses).toEqual(['ending']);
+  });
+});
+
 describe('a new leader', () => {
   it.each([
     [[], []],

@@ -47,6 +47,11 @@ it.each<readonly [string, string, (beyond: number) => Command]>([
 });
 
 const NEW: readonly Row[] = [
+  [
+    'after a waiter for a timed hold has left',
+    'acquired',
+    [enter('a', 3), timedEnter('a', 1, 11), lockLeave('a', 1), leave('a', 3), enter('a', 2)],
+  ],
   ['without a name', 'MALFORMED', [{ ...lockEnter('a', 1), names: [] }]],
   ['with an empty name', 'MALFORMED', [lockEnter('', 1)]],
   ['with an empty plain name', 'MALFORMED', [enter('', 1)]],
@@ -122,6 +127,19 @@ const REPEATED: readonly Row[] = [
 
 /** Each request in a row gets the next token, from 2 on. */
 const NESTED: readonly Row[] = [
+  [
+    'in a cycle that another holder of a permit will break',
+    'queued',
+    [
+      lockEnter('a', 1, permits(1, 2)),
+      lockEnter('a', 2, permits(1, 2)),
+      enter('c', 4),
+      enter('b', 3),
+      lockEnter('c', 2, { chain: [3] }),
+      lockEnter('a', 3, { ...permits(1, 2), chain: [5] }),
+      lockEnter('b', 1, { chain: [2] }),
+    ],
+  ],
   ['for its own lock, behind a waiter', 'cycle a', [enter('a', 1), enter('a', 2), lockEnter('a b', 1, { chain: [2] })]],
   [
     'to read again, behind a writer',
