@@ -15,6 +15,15 @@ import { scratchDirectory } from '../../../support/scratch.js';
 
 export type Hold = { readonly lease: string; readonly token: number };
 
+/** A node without `standbys` would take a new history for a restored backup, and raise its tokens a second time. */
+const NO_ELECTION: NonNullable<NodeSettings['standbys']> = {
+  cutOffBy: null,
+  roundTripMs: 0,
+  processes: () => [],
+  refresh: async () => true,
+  checkLogins: async () => undefined,
+};
+
 /** No report can arrive while a test waits, because only the test makes heartbeats. */
 class ImpatientWatch extends CopyWatch {
   constructor(options: ConstructorParameters<typeof CopyWatch>[0]) {
@@ -79,7 +88,8 @@ export class ManualProcess {
     const onFailed = (error?: unknown): void => void (this.failure = error);
     this.failure = null;
     vi.stubEnv('XDG_STATE_HOME', this.machine);
-    this.node = await buildNode(settings, this.loggers, { onFailed, onRemoved: onFailed }, stores);
+    const own = settings.standby === true ? { ...settings, standbys: NO_ELECTION } : settings;
+    this.node = await buildNode(own, this.loggers, { onFailed, onRemoved: onFailed }, stores);
     await this.node.app.listen(0, '127.0.0.1');
     await this.node.start();
     this.url = await this.node.app.getUrl();
