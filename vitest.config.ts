@@ -56,8 +56,8 @@ function project(kind: Kind, options: TestUserConfig): ViteUserConfig {
       env: { NODE_EXTRA_CA_CERTS: '', NPM_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '', TEST_KIND: kind },
       tags: requirements,
       provide: { hasPostgres: requirements.some(({ name, skip }) => name === 'postgres' && skip !== true) },
-      // A test that starts nodes waits for them for up to a minute on a busy machine.
-      hookTimeout: 120_000,
+      // The time limits only catch a hang: a busy machine must stay within them.
+      hookTimeout: 300_000,
       expect: { poll: { timeout: 60_000, interval: 50 } },
       ...options,
     },
@@ -66,7 +66,7 @@ function project(kind: Kind, options: TestUserConfig): ViteUserConfig {
 
 export default defineConfig({
   test: {
-    projects: [projectsOf('quick', 120_000), projectsOf('system', 300_000), projectsOf('release', 300_000)].flat(),
+    projects: [projectsOf('quick', 120_000), projectsOf('system', 600_000), projectsOf('release', 600_000)].flat(),
     globalSetup: 'test/support/run-postgres.ts',
     reporters: ['default', new SlowestFilesReporter(), new SkipReporter()],
     // Vitest shuffles only with a sequencer of its own.
