@@ -316,3 +316,23 @@ describe('a target that does not campaign, as one with a backlog', () => {
     expect(toldAfter(node, HEARTBEAT_INTERVAL_MS)).toEqual([N3]);
   });
 });
+
+it.each([
+  ['gives a target that responds more time', N2, []],
+  ['pauses writes for only an election timeout if the target is down', N3, [failed('timedOut')]],
+])('after a slow write, a transfer %s', (_, to, outcomes) => {
+  const node = settledLeader(withLearner);
+  const passTime = (durationMs: number, storedIndex: number): void => {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += HEARTBEAT_INTERVAL_MS) {
+      node.advance(HEARTBEAT_INTERVAL_MS);
+      node.receive(N2, appendAccepted(1, storedIndex));
+    }
+  };
+  node.propose(new Uint8Array(1));
+  passTime(2 * ELECTION_TIMEOUT_MS, 1);
+  acknowledge(node, N2);
+  forget(node);
+  transfer(node, to);
+  passTime(ELECTION_TIMEOUT_MS, 2);
+  expect(node.outcomes).toEqual(outcomes);
+});

@@ -38,11 +38,12 @@ export function handleTransferLeadership(state: RaftState, to: NodeId | null): v
   if (target === null || target === config.nodeId) return fail(state, 'noTarget');
   if (!log.membership.voters.includes(target)) return fail(state, 'notVoter');
   const retargetAtMs = to === null ? dueMs(state, config.heartbeatIntervalMs) : Infinity;
-  // A second target gets its time too.
-  const deadlineMs =
-    state.nowMs + transferWaitMs(config.electionTimeoutMs, (to === null ? 2 : 1) * writeDelayMs(state));
-  leader.transfer = { to: target, deadlineMs, retargetAtMs };
   const progress = leader.progress.get(target);
+  // Writes pause meanwhile, so a target that is down gets no extra time.
+  const delayMs = progress !== undefined && isRecentlyActive(state, progress) ? writeDelayMs(state) : 0;
+  // A second target gets its time too.
+  const deadlineMs = state.nowMs + transferWaitMs(config.electionTimeoutMs, (to === null ? 2 : 1) * delayMs);
+  leader.transfer = { to: target, deadlineMs, retargetAtMs };
   if (progress !== undefined) continueTransfer(state, leader, progress);
 }
 
