@@ -650,7 +650,10 @@ class _Nodes:
                     self._move_to(attempt.turn)
                     return attempt.sent, outcome
                 if not isinstance(outcome, LatchkeyError):
-                    raise outcome
+                    if kept is None or not attempt.is_reused:
+                        raise outcome
+                    kept.close()  # gevent's sockets work only on the native thread that opened them
+                    continue
                 self.pause_or_raise(outcome, float("inf") if running else end)
                 # A node that still has an attempt is asked again only after another silence.
                 if attempt.turn == turn and all((turn + 1 - each.turn) % len(self._urls) for each in running):

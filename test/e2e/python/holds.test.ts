@@ -69,3 +69,18 @@ it('a waiter keeps its position when a proxy drops its request', async () => {
   await holder.release();
   expect(await python.ended).toMatchObject({ stdout: `${entry?.fencingToken}\n` });
 });
+
+it("renews with sockets that work on one thread only, as gevent's do with `thread=False`", async () => {
+  const body = `
+  import socket, threading
+  owners, send, renewals = {}, socket.socket.sendall, threading.Semaphore(0)
+  def sendall(sock, data):
+    if owners.setdefault(sock, threading.current_thread()) is not threading.current_thread():
+      raise Exception("cannot switch to a different thread")
+    if b"/keepalive" in data: renewals.release()
+    send(sock, data)
+  socket.socket.sendall = sendall
+  for _ in range(3): latchkey._in_background(client._lease._renew_once).wait()
+  print([renewals.acquire(False) for _ in range(3)])`;
+  expect(await holding('bound', body).ended).toMatchObject({ stdout: '[True, True, True]\n', stderr: '' });
+});
