@@ -1,4 +1,5 @@
 // @module-tag posix
+import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '@latchkey/sdk';
@@ -29,6 +30,7 @@ it('the first read after SIGSTOP counts the whole pause, and 0 comes back only w
   onTestFinished(async () => void (await service.stop('SIGKILL')));
   const shown = async (): Promise<[boolean, number][]> => JSON.parse(await service.nextLine());
   await shown();
+  await expect.poll(() => String(execFileSync('ps', ['-o', 'state=', '-p', `${service.child.pid}`]))).toContain('T');
   await operator.config('shop').set('isOpen', false);
   const writtenAtMs = performance.now();
   await sleep(PAUSE_MS + 100);
