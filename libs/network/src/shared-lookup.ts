@@ -7,7 +7,7 @@ const FRESH_WAIT_MS = 200;
 const MAX_KNOWN_HOSTS = 1_024;
 
 // Captured at load, because an application's tests may install fake timers.
-const { setTimeout, clearTimeout } = timers;
+const { setImmediate, setTimeout, clearTimeout } = timers;
 
 export type KnownAddresses = ReadonlyMap<string, LookupAddress[]>;
 type Outcome = { readonly error: NodeJS.ErrnoException | null; readonly addresses: LookupAddress[] };
@@ -24,8 +24,9 @@ const running = new Map<string, Promise<Outcome>>();
  */
 export const sharedLookup: LookupFunction = (host, { all }, respond) => {
   void lookUp(host).then(({ error, addresses }) => {
-    if (all === true) respond(error, [...addresses]);
-    else respond(error, addresses[0]?.address ?? '', addresses[0]?.family);
+    // As with `dns.lookup`, the result comes in a later turn. Otherwise a request would miss the socket's `lookup` event.
+    if (all === true) setImmediate(respond, error, [...addresses]);
+    else setImmediate(respond, error, addresses[0]?.address ?? '', addresses[0]?.family);
   });
 };
 
