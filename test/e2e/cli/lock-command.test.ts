@@ -1,7 +1,7 @@
 // @module-tag linux
 // @module-tag script
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hasVariable, listProcesses } from '../../../apps/cli/src/command-runner/process-table.js';
 import { identityOf } from '../../../apps/cli/src/supervisor/process-identity.js';
 import { LATCHKEY, startShell, type Shell } from '../../support/shell.js';
@@ -30,6 +30,8 @@ function lock(pty: boolean, script: string, flags = ''): Shell {
   const command = `NO_COLOR=1 FORCE_COLOR=0 exec ${LATCHKEY} lock ${name} ${flags} -- sh -c 'echo wrapper $PPID; ${script}'`;
   return startShell(command, { pty, endpoints: cluster.endpoints });
 }
+
+const holders = async () => (await client.lock(name).inspect()).holders.length;
 
 const expectGoneAtHandover = (pid: number): Promise<void> =>
   client.lock(name).run(async () => expect(identityOf(pid)).toBeNull());
@@ -65,17 +67,18 @@ describe.each([true, false])('latchkey lock (terminal: %s)', (pty) => {
   });
 
   it('takes the command with it on SIGKILL', async () => {
-    const shell = lock(pty, 'trap "" HUP; sleep 60 & echo worker: $!');
+    const shell = lock(pty, 'trap "" HUP; sleep 600 & echo worker: $!', `--ttl ${SHORT_TTL_MS}ms`);
     const worker = await workerOf(shell);
+    onTestFinished(() => void (identityOf(worker) !== null && process.kill(worker)));
     await shell.shows(/remaining processes/);
     process.kill(await wrapperOf(shell), 'SIGKILL');
-    await expect.poll(() => identityOf(worker)).toBeNull();
+    // The command must end before the lock does.
+    await expect.poll(async () => identityOf(worker) === null || (await holders()) === 0).toBe(true);
+    expect(identityOf(worker)).toBeNull();
   });
 });
 
 describe('latchkey lock in an interactive shell', () => {
-  const holders = async () => (await client.lock(name).inspect()).holders.length;
-
   async function suspended() {
     name = crypto.randomUUID();
     const shell = startShell('exec sh -i', { pty: true, endpoints: cluster.endpoints });
@@ -137,6 +140,13 @@ describe('latchkey lock in an interactive shell', () => {
 });
 
 describe('the command of latchkey lock', () => {
+  it('can open its terminal', async () => {
+    expect(await lock(true, 'echo prompt >/dev/tty').ended).toEqual({
+      code: 0,
+      output: expect.stringMatching(/^prompt$/m),
+    });
+  });
+
   it('gets Ctrl-C once', async () => {
     const shell = lock(true, `exec ${WORKER}`);
     await workerOf(shell);
