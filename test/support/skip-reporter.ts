@@ -9,7 +9,7 @@ export class SkipReporter implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[]): void {
-    if (this.isFiltered) return;
+    if (this.isFiltered) return failIfNoneRan(modules);
     const linesByReason = new Map<string, Set<string>>();
     // Vitest also marks the tests after a failed hook as skipped; that failure is reported already.
     for (const module of modules.filter((candidate) => candidate.ok())) {
@@ -27,6 +27,13 @@ export class SkipReporter implements Reporter {
       process.exitCode = 1;
     }
   }
+}
+
+/** Vitest passes a run whose `-t` matches nothing. */
+function failIfNoneRan(modules: readonly TestModule[]): void {
+  if (modules.some((module) => !module.ok() || [...module.children.allTests('passed')].length > 0)) return;
+  console.error('No test ran: the name pattern matches none, or only skipped ones.');
+  process.exitCode = 1;
 }
 
 function reasonOf(test: TestCase): string {
