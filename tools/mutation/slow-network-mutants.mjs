@@ -147,6 +147,6 @@ export const SLOW_NETWORK_MUTANTS = [
     file: 'libs/node-service/src/cluster/follower-check.ts',
     find: 'PATIENCE_WRITES = 2',
     replace: 'PATIENCE_WRITES = 0',
-    tests: slowStores('every node ready'),
+    tests: ['libs/node-service/src/cluster/follower-check.test.ts'],
   },
 ];
