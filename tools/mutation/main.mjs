@@ -81,6 +81,7 @@ async function byAnyMeans(mutant) {
   }
   // The gate must cover a safety fix, so no search may stand in for its tests.
   if (values['no-simulation'] || undoes !== undefined || needsCopy(mutant)) return verdict;
+  if (verdict.state === 'passed') console.error(`${id} survives its tests; searching simulations`);
   return bySearch(searchesOf(id)[0] ?? { id, series: 'swarm', violation: ANY_VIOLATION });
 }
 
@@ -97,8 +98,9 @@ function chosen() {
 }
 
 const mutants = chosen();
-if (mutants.length === 0 || mutants.length < new Set(values.only).size || !(timeoutMs > 0)) {
-  console.error(USAGE);
+const missing = values.only?.filter((id) => !mutants.some((mutant) => mutant.id === id)) ?? [];
+if (mutants.length === 0 || missing.length > 0 || !(timeoutMs > 0)) {
+  console.error(missing.length > 0 ? `these options select no mutant called ${missing.join(', ')}` : USAGE);
   process.exit(2);
 }
 // Throws for a mutant that no longer fits its source.

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { binary, event, http, type Call } from './matrix/calls.js';
 import { Fronts } from './matrix/fronts.js';
+import { resultOf } from './matrix/scene.js';
 
 const TOKEN = 'the-bootstrap-token-of-this-cluster';
 const LEASE = '1a00000000000000';
@@ -140,4 +141,22 @@ describe('optional headers and fields', () => {
         expect(code, JSON.stringify([name, headers])).toBe('PERMISSION_DENIED');
       }
   });
+});
+
+it('denies a request before it says why the request would fail', async () => {
+  const reader = await callerWith(
+    { permission: 'read', resource: 'config', name: 'app' },
+    { permission: 'read', resource: 'election', name: 'vacant' },
+  );
+  const { revision } = await resultOf(admin, { op: 'put', key: 'other', value });
+  await resultOf(admin, { op: 'compact', revision });
+  const refusals = {
+    LOCK_NOT_HELD: http('POST /v1/elections/vacant/proclaim', { lease: LEASE, value: 1 }),
+    KEY_NOT_FOUND: http('POST /v1/config/app/absent/rollback', { revision }),
+    COMPACTED: http('GET /v1/watch?prefix=other&fromRevision=1'),
+  };
+  for (const [code, call] of Object.entries(refusals)) {
+    expect((await admin.call(call)).code).toBe(code);
+    expect((await reader.call(call)).code).toBe('PERMISSION_DENIED');
+  }
 });

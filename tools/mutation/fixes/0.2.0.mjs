@@ -83,4 +83,14 @@ export const FIXES_0_2 = [
     tests: ['test/contracts/permissions/matrix.test.ts', '--testNamePattern=no candidate'],
     undoes: { release: '0.2.0', fix: 'election.observe ignores keys of no candidate' },
   },
+  {
+    id: 'command-loses-its-terminal',
+    breaks: 'a command cannot ask for a password',
+    file: 'apps/cli/src/command-runner/guarded-command.ts',
+    find: ' && !hasControllingTerminal()',
+    replace: '',
+    tests: ['test/e2e/cli/lock-command.test.ts', '--testNamePattern=can open its terminal'],
+    built: 'cli',
+    undoes: { release: '0.2.0', fix: 'a command under a lock keeps its terminal' },
+  },
 ];

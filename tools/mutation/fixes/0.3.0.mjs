@@ -216,4 +216,33 @@ export const FIXES_0_3 = [
     tests: ['apps/sdk/src/nest/testing/testing-module.isolated.system.test.ts', '--testNamePattern=mocks its parts'],
     undoes: { release: '0.3.0', fix: 'a locked method rejects when the module is mocked' },
   },
+  {
+    id: 'proclamation-refused-before-permission',
+    breaks: 'a reader gets LOCK_NOT_HELD instead of 403',
+    file: 'apps/server/src/elections/elections.service.ts',
+    find: 'await requests.authorize(',
+    replace: 'void Array.of(',
+    tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=before it says why'],
+    undoes: { release: '0.3.0', fix: 'a request without the permission gets 403' },
+  },
+  {
+    id: 'rollback-refused-before-permission',
+    breaks: 'a reader gets KEY_NOT_FOUND instead of 403',
+    file: 'libs/node-service/src/config/handlers.ts',
+    find: 'configRollback: {\n    needs: plannedChange,',
+    replace:
+      'configRollback: { needs: (request) => plannedChange(request.key === undefined ? request : { ...request, dryRun: true }),',
+    tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=before it says why'],
+    undoes: { release: '0.3.0', fix: 'a request without the permission gets 403' },
+  },
+  {
+    id: 'watch-compacted-before-permission',
+    breaks: 'a caller without a grant gets COMPACTED instead of 403',
+    file: 'apps/server/src/kv/watch.controller.ts',
+    find: 'const { fromRevision } = point;',
+    replace:
+      "const { fromRevision } = point; if (fromRevision <= this.node.state.reader.compactRevision) throw wireError('COMPACTED', 'compacted');",
+    tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=before it says why'],
+    undoes: { release: '0.3.0', fix: 'a request without the permission gets 403' },
+  },
 ];

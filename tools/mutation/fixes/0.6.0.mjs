@@ -149,4 +149,35 @@ export const FIXES_0_6 = [
     ],
     undoes: { release: '0.6.0', fix: 'malformed bytes after a valid request get no 400' },
   },
+  {
+    id: 'purge-forgets-the-sync',
+    breaks: 'a sync restores a key that was deleted by hand',
+    file: 'libs/state-machine/src/sync/claim-changes.ts',
+    find: 'syncRecords.setClaims(key, erased, hash);',
+    replace: 'syncRecords.setClaims(key, [], hash);',
+    tests: [
+      'libs/state-machine/src/sync/sync-records.test.ts',
+      '--testNamePattern=keeps the owner of an edited key after a purge',
+    ],
+    undoes: { release: '0.6.0', fix: 'a sync recognises a hand edit whatever its comment or history' },
+  },
+  {
+    id: 'sync-sees-only-readable-layers',
+    breaks: 'a default hides a kill switch',
+    file: 'libs/node-service/src/config/sync/across-layers.ts',
+    find: 'const guarded = namespaces',
+    replace:
+      "const guarded = namespaces.filter((each) => scene.may({ permission: 'read', range: prefixRange(settingKey(each)) }))",
+    tests: ['test/e2e/sync-laws/samples.test.ts', '--testNamePattern=no switch or secret.*true'],
+    undoes: { release: '0.6.0', fix: 'a sync hides no hand edit or secret in a layer that its token cannot read' },
+  },
+  {
+    id: 'hint-runs-a-foreign-package',
+    breaks: 'a user runs the package of another project',
+    file: 'apps/cli/src/supervisor/up-report.ts',
+    find: '`node ${shellWord(String(process.argv[1]))}`',
+    replace: "'npx' + ' latchkey'",
+    tests: ['apps/cli/src/supervisor/up-report.test.ts'],
+    undoes: { release: '0.6.0', fix: 'the hints of up name the program by its path' },
+  },
 ];
