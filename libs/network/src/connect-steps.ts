@@ -16,16 +16,27 @@ export type TimedStep = { readonly step: Step; readonly name: string; readonly d
 /** A clock that stands still while this thread is busy, so that the network is not blamed for a lack of CPU. */
 const waitedMs = (): number => performance.eventLoopUtilization().idle;
 
+/**
+ * Node cancels the attempt at one of a host's addresses after 250 ms. If the others then fail too, the host's next
+ * connection gives each address this long.
+ */
+const PATIENT_ADDRESS_MS = 4_000;
+const hostsCutShort = new Set<string | null>();
+
 /** Times the steps of opening one HTTP or WebSocket connection, so that a message can name the slow one. */
 export class ConnectSteps {
   readonly #finished: TimedStep[] = [];
   readonly #isTls: boolean;
+  readonly #host: string | null;
+  readonly #isPatient: boolean;
   #step: Step;
   #sinceMs = waitedMs();
 
   constructor(url: string) {
     this.#isTls = /^(https|wss):/i.test(url);
-    this.#step = hostNameOf(url) === null ? 'connection' : 'lookup';
+    this.#host = hostNameOf(url);
+    this.#isPatient = hostsCutShort.delete(this.#host);
+    this.#step = this.#host === null ? 'connection' : 'lookup';
   }
 
   /** The step that has taken longest, which may be the current one. */
@@ -33,9 +44,21 @@ export class ConnectSteps {
     return this.#finished.reduce((one, other) => (other.durationMs > one.durationMs ? other : one), this.#current());
   }
 
-  /** Options for a client of `ws`, which then also uses `sharedLookup`. */
+  /** Options for an HTTP request. */
+  get socketOptions(): object {
+    if (!this.#isPatient) return { lookup: sharedLookup };
+    return { lookup: sharedLookup, autoSelectFamilyAttemptTimeout: PATIENT_ADDRESS_MS };
+  }
+
+  /** Options for a client of `ws`. */
   get webSocketOptions(): object {
-    return { lookup: sharedLookup, finishRequest: (request: ClientRequest) => this.follow(request).end() };
+    return { ...this.socketOptions, finishRequest: (request: ClientRequest) => this.follow(request).end() };
+  }
+
+  /** Whether the connection failed after Node had cancelled an attempt, for which the next one will wait. */
+  wasCutShort(error: Error): boolean {
+    const { errors = [] } = error as { errors?: NodeJS.ErrnoException[] };
+    return !this.#isPatient && errors.slice(0, -1).some(({ code }) => code === 'ETIMEDOUT');
   }
 
   follow(request: ClientRequest): ClientRequest {
@@ -44,6 +67,7 @@ export class ConnectSteps {
     return request.once('socket', (socket) => {
       if (!socket.connecting) return this.#begin('response');
       socket.once('lookup', (error: Error | null) => error ?? this.#begin('connection'));
+      socket.prependOnceListener('error', (error) => this.wasCutShort(error) && hostsCutShort.add(this.#host));
       socket.once('connect', () => this.#begin(this.#isTls ? 'tls' : 'response'));
       socket.once('secureConnect', () => this.#begin('response'));
     });

@@ -1,6 +1,6 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import { ConnectSteps, sharedLookup } from '@latchkey/network';
+import { ConnectSteps } from '@latchkey/network';
 import { hangUpHint, tlsFailure, type Credentials } from '@latchkey/sdk-core';
 import { messageOf } from '../cli-error.js';
 
@@ -50,7 +50,8 @@ function keepsMethod(status: number, method: string): boolean {
   return status === 303 ? method === 'GET' : status === 307 || status === 308;
 }
 
-function send(url: URL, { token, tls }: Credentials, options: FetchOptions): Promise<IncomingMessage> {
+function send(url: URL, credentials: Credentials, options: FetchOptions): Promise<IncomingMessage> {
+  const { token, tls } = credentials;
   const { method, body, signal, onConnected = () => undefined } = options;
   const isTls = url.protocol === 'https:';
   const headers = {
@@ -63,7 +64,7 @@ function send(url: URL, { token, tls }: Credentials, options: FetchOptions): Pro
     signal.throwIfAborted();
     const steps = new ConnectSteps(url.href);
     options.onSteps?.(steps);
-    const shared = { method, headers, lookup: sharedLookup };
+    const shared = { method, headers, ...steps.socketOptions };
     const request = steps.follow(isTls ? httpsRequest(url, { ...tls, ...shared }) : httpRequest(url, shared));
     let response: IncomingMessage | null = null;
     // With the `signal` option, the reader of a body would get a connection reset in place of the reason.
@@ -75,7 +76,7 @@ function send(url: URL, { token, tls }: Credentials, options: FetchOptions): Pro
         else socket.once(isTls ? 'secureConnect' : 'connect', onConnected);
       })
       .on('response', (received) => resolve((response = received)))
-      .on('error', reject)
+      .on('error', (error) => (steps.wasCutShort(error) ? resolve(send(url, credentials, options)) : reject(error)))
       .on('close', () => {
         signal.removeEventListener('abort', abort);
         reject(new Error('the connection closed without a response'));

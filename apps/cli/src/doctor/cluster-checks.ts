@@ -40,9 +40,12 @@ function endpointAction({
   isRunning,
   notReady,
   isStandby,
+  isUnresolved,
 }: Evidence['failures'][number]): string {
   if (code === 'UNAUTHENTICATED' || code === 'PERMISSION_DENIED')
     return 'The node runs, but refuses the credentials. Check that it belongs to this cluster.';
+  if (isUnresolved === true)
+    return 'Correct the host in --endpoints, or check its DNS record and the name servers. The name of a stopped container may not resolve.';
   if (!isRunning)
     return /certificate|TLS/.test(message)
       ? 'Check the scheme and host in --endpoints, --ca, and the certificate of the node.'

@@ -27,6 +27,8 @@ type FailedVisit = {
   readonly error: ServiceError;
   /** The node responds, but refuses to report. */
   readonly isRunning: boolean;
+  /** Its host name could not be looked up. */
+  readonly isUnresolved?: boolean;
   /** The reason that its `/readyz` gives. */
   readonly notReady: string | null;
   readonly isStandby?: boolean;
@@ -84,6 +86,14 @@ async function tryVisit(endpoint: string, options: HttpOptions, lookups: Lookups
     const readiness = await asked;
     // A look-up that has succeeded is not why the visit failed, however slow it was.
     if (failure !== null) slowest = lookup;
-    return { endpoint, error, slowest, isRunning: readiness !== null, notReady: null, ...readiness };
+    return {
+      endpoint,
+      error,
+      slowest,
+      isUnresolved: failure !== null,
+      isRunning: readiness !== null,
+      notReady: null,
+      ...readiness,
+    };
   }
 }
