@@ -5,7 +5,8 @@ import { connect as connectTcp, type Socket as TcpSocket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { connect, type ConnectOptions, type Latchkey } from '@latchkey/sdk';
-import { io, type Socket } from 'socket.io-client';
+import { io, NodeWebSocket, NodeXHR, type Socket } from 'socket.io-client';
+import { fetchWithCredentials } from '../../../apps/cli/src/client/fetch-with-credentials.js';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { TestClient } from '../../../apps/server/src/test-support/test-client.js';
 import { tlsVariables, type TestCertificate } from '../../support/certificates.js';
@@ -14,6 +15,20 @@ import type { Ended } from '../../support/launcher/program.js';
 
 export const TOKEN = 'the-bootstrap-token-of-this-cluster';
 export const TRANSPORTS = ['websocket', 'polling'] as const;
+
+/** The stock transport copies the whole response for each chunk. With 16 MiB on a busy machine, it misses the node's ping. */
+class LinearPolling extends NodeXHR {
+  override doPoll(): void {
+    const { ca } = this.opts;
+    fetchWithCredentials(this.uri(), typeof ca === 'string' ? { tls: { ca } } : {}, {
+      signal: new AbortController().signal,
+    })
+      .then(async (response) =>
+        response.ok ? this.onData(await response.text()) : this.onError('poll error', response.status),
+      )
+      .catch((error: unknown) => this.onError('poll error', error));
+  }
+}
 export const PATIENT = { timeout: 60_000 };
 
 export type HttpRequest = readonly [line: string, body?: unknown, headers?: Readonly<Record<string, string>>];
@@ -74,7 +89,11 @@ export class Target {
 
   socketIo(transport: (typeof TRANSPORTS)[number]): Promise<Socket> {
     const options = { auth: { token: TOKEN }, reconnection: false, forceNew: true };
-    const socket = io(this.node.url, { ...options, transports: [transport], ...this.trust });
+    const socket = io(this.node.url, {
+      ...options,
+      transports: [transport === 'polling' ? LinearPolling : NodeWebSocket],
+      ...this.trust,
+    });
     this.closers.push(() => socket.close());
     return new Promise((resolve, reject) =>
       socket.once('connect', () => resolve(socket)).once('connect_error', reject),
