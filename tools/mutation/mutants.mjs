@@ -716,7 +716,7 @@ export const MUTANTS = [
     id: 'last-gone-key-kept',
     breaks: 'versions that are gone stay in the database',
     file: 'libs/storage-postgres/src/checkpoint/gone-keys.ts',
-    tests: ['libs/storage-postgres/src/sql-views.model.system.test.ts'],
+    tests: ['libs/storage-postgres/src/sql-views.model.release.test.ts'],
     find: 'if (slice.length > 0) yield slice;',
     replace: 'if (slice.length > 0) yield slice.slice(0, -1);',
   },

@@ -44,7 +44,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     all: plain(true),
     'action author caller comment identity reason search': plain('someone'),
     'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision unchangedSince': revisions,
-    // A folder needs `plan` only to ask a running instance, which e2e/sync/services.test.ts checks.
+    // A folder needs `plan` only to ask a running instance, which e2e/sync/services.release.test.ts checks.
     check: isOfFolder ? plain(true) : [{ value: true, beside: { dryRun: true }, needs: planning }],
     timeoutMs: isOfFolder
       ? plain(2_000)
