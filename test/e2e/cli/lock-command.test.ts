@@ -155,12 +155,12 @@ describe('the command of latchkey lock', () => {
   });
 
   it('inherits redirected descriptors and no others', async () => {
-    const { output } = await lock(
-      false,
-      'for n in $(seq 0 20); do test -L /proc/$$/fd/$n && echo $n; done; echo extra >&7',
-      '3</dev/null 7>&1',
-    ).ended;
-    expect(output).toMatch(/\n0\n1\n2\n3\n7\nextra\n$/);
+    // Some builds of Node leave /dev/urandom open for their children, so the test runner's descriptors are closed first.
+    const closeOthers = `bash -c 'for n in {3..20}; do exec {n}>&-; done; exec "$@" 3</dev/null 7>&1' bash`;
+    const script = 'for n in $(seq 0 20); do test -L /proc/$$/fd/$n && echo $n; done; echo extra >&7';
+    const command = `${closeOthers} ${LATCHKEY} lock descriptors -- sh -c '${script}' 2>/dev/null`;
+    const { output } = await startShell(command, { pty: false, endpoints: cluster.endpoints }).ended;
+    expect(output).toBe('0\n1\n2\n3\n7\nextra\n');
   });
 
   it('may leave a daemon with --no-wait-children', async () => {
