@@ -21,7 +21,7 @@ describe('the CI workflow', () => {
   const checks = workflow('ci').jobs['check']?.strategy?.matrix.include ?? [];
 
   it('runs the scripts of .ci/run', () => {
-    const commands = readSource('.ci/run').match(/^npm (?!ci\b).*/gm) ?? [];
+    const commands = readSource('.ci/run').match(/(?<=^(PATH=\S+ )?)npm (?!ci\b).*/gm) ?? [];
     const scripts = commands.map((command) => command.replace(/^npm (run )?/, ''));
     expect(new Set(checks.map(({ script }) => script))).toEqual(new Set(scripts));
   });
