@@ -8,6 +8,7 @@ const BUILT_SDK = new URL('../../../dist/sdk/apps/sdk/src/index.js', import.meta
 const STALL_MS = 13_000;
 
 const PROGRAM = `
+  import { readSync } from 'node:fs';
   import { connect } from '${BUILT_SDK}';
   let threads = 0;
   process.on('worker', () => (threads += 1));
@@ -25,6 +26,7 @@ const PROGRAM = `
     second.lock('job').acquire(),
   ]);
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${STALL_MS});
+  readSync(0, Buffer.alloc(1));
   for (const lock of locks) lock.assertHeld();
   const isHeld = (await reader.lock('job').tryAcquire()) === null;
   await reader.kv.put('key', 'after');
@@ -42,11 +44,12 @@ it('one late thread keeps locks in two clusters through a stall right after acqu
   await using one = await start();
   await using two = await start();
   const options = JSON.stringify([{ endpoints: one.endpoints }, { endpoints: two.endpoints }]);
-  const { stdout, stderr } = await promisify(execFile)(
-    process.execPath,
-    ['--input-type=module', '-e', PROGRAM, options],
-    { timeout: 60_000 },
-  );
+  const running = promisify(execFile)(process.execPath, ['--input-type=module', '-e', PROGRAM, options], {
+    timeout: 120_000,
+  });
+  // A thread that starts late warns late, so the stall lasts until it has.
+  running.child.stderr?.once('data', () => running.child.stdin?.end());
+  const { stdout, stderr } = await running;
   // The two clients that hold locks share one warning.
   expect(stderr).toMatch(/^\(node:\d+\) \[LATCHKEY_STALLED\] [^\n]*\n$/);
   expect(JSON.parse(stdout)).toEqual({
