@@ -39,8 +39,9 @@ export function performanceSections(data: PublishedData = readData()): Record<st
 }
 
 function origin({ version, loopback: { mode, machine } }: PublishedData): string {
-  const warning = mode === 'quick' ? '**These figures are from a smoke test, too short to quote.** ' : '';
-  return `${warning}Measured on Latchkey ${version}. All servers and clients shared ${machine.cores} cores (${machine.cpu}), so read the figures as ratios. A blank was not measured.`;
+  if (mode === 'quick')
+    return `**Latchkey ${version} has not been measured in full yet.** ${code('npm run bench -- publish')} does that.`;
+  return `Measured on Latchkey ${version}. All servers and clients shared ${machine.cores} cores (${machine.cpu}), so read the figures as ratios. A blank was not measured.`;
 }
 
 function figureTable(run: ResultFile, figures: readonly Figure[], wanted?: readonly SystemName[]): string {
@@ -55,7 +56,8 @@ function figureTable(run: ResultFile, figures: readonly Figure[], wanted?: reado
   const headings = systems.map(
     ({ name, isReplicated }) => COLUMNS[name] + (isReplicated === false ? ' (not replicated)' : ''),
   );
-  return table(['Measure', ...headings], rows);
+  // The figures of a smoke test would mislead.
+  return run.mode === 'quick' ? '' : table(['Measure', ...headings], rows);
 }
 
 function cell(quantity: Quantity, value: number | undefined): string {
