@@ -53,7 +53,13 @@ function project(kind: Kind, options: TestUserConfig): ViteUserConfig {
       // Most objects of a test die young, if they get the time.
       execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32', ...LATE_OPTIMIZING],
       // Node parses these certificates at every start, which can double the time of a short process. Only npm needs them.
-      env: { NODE_EXTRA_CA_CERTS: '', NPM_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '', TEST_KIND: kind },
+      env: {
+        NODE_EXTRA_CA_CERTS: '',
+        NPM_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
+        TEST_KIND: kind,
+        // Released and unbundled SDKs load this add-on in their heartbeat thread. Ending a thread during that load aborts the process.
+        WS_NO_BUFFER_UTIL: '1',
+      },
       tags: requirements,
       provide: { hasPostgres: requirements.some(({ name, skip }) => name === 'postgres' && skip !== true) },
       // The time limits only catch a hang: a busy machine must stay within them.

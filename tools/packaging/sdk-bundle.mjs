@@ -73,6 +73,8 @@ const inlineWorker = {
         ...OPTIONS,
         input: join(dirname(id), 'heartbeat.worker.ts'),
         external: OPTIONAL,
+        // This add-on aborts the process if `close()` ends the thread while it loads. Renewals are too small to need it.
+        transform: { ...OPTIONS.transform, define: { 'process.env.WS_NO_BUFFER_UTIL': 'true' } },
         output: { format: 'cjs', minify: true, codeSplitting: false },
       });
       return `export const WORKER_SCRIPT = ${JSON.stringify(output[0].code)};`;
