@@ -69,6 +69,14 @@ export const POOLER_MUTANTS = [
     tests: [`${STORAGE}/pooled-store.system.test.ts`],
   },
   {
+    id: 'kept-session-never-commits',
+    breaks: 'a write on a kept session is acknowledged, and rolled back',
+    file: `${STORAGE}/connection/shared-wire.ts`,
+    find: "this.isWrapped ? ['COMMIT'] : []",
+    replace: "this.isWrapped ? [this.parks ? 'ROLLBACK' : 'COMMIT'] : []",
+    tests: ON_WIRE,
+  },
+  {
     id: 'heartbeat-copied',
     breaks: "a copy of the disk follows the addresses of the original's processes",
     file: `${STORAGE}/standby/heartbeat-counters.ts`,

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
-import { PooledApplication } from '../../support/pooled-application.js';
+import { PooledApplication, stateOfSessions } from '../../support/pooled-application.js';
 import { Pooler } from '../../support/poolers.js';
 import { SlowProxy } from '../../support/slow-proxy.js';
 import { clientOf, PairProcess } from './pair.js';
@@ -29,7 +29,7 @@ async function holdLocks(url: string) {
     expect(signals.flatMap(({ reason }) => reason ?? [])).toEqual([]);
     expect(pair.map(({ takeovers }) => takeovers)).toEqual([1, 0]);
   };
-  return { endpoint: pair[0].url, endure, pair, signals };
+  return { endpoint: pair[0].url, endure, pair, signals, writer };
 }
 
 it('keeps locks when the round trip to the database rises to a quarter of their TTL', async () => {
@@ -48,16 +48,24 @@ it("keeps locks in the queue of the application's pool, which doctor names", { t
   await endure();
   const { stdout } = await runCli([endpoint], ['doctor']);
   expect(stdout).toContain("for a session from the pooler's queue");
-  expect(stdout).not.toContain('slow disk');
+  expect(stdout).not.toMatch(/slow disk|ERROR|test write/);
   expect([...application.found, ...application.failures]).toEqual([]);
 });
 
-it('keeps locks through a planned takeover in a queue of 0.6 s', { tags: ['pgbouncer'] }, async () => {
+it.for([
+  { queue: '0.6 s', clientCount: 24 },
+  { queue: '2.2 s', clientCount: 48 },
+])('keeps locks through a planned takeover in a queue of $queue', { tags: ['pgbouncer'] }, async ({ clientCount }) => {
   await using pooler = await Pooler.pgbouncer((await createManagedDatabase()).url, { poolSize: 15 });
-  const { pair, signals } = await holdLocks(pooler.url);
-  await using _application = new PooledApplication(pooler.url, 24, 1_000);
-  await sleep(TTL_MS / 2);
-  await Promise.all([pair[0].program.stop(), pair[1].active()]);
-  await sleep(TTL_MS);
-  expect(signals.flatMap(({ reason }) => reason ?? [])).toEqual([]);
+  const { pair, signals, writer } = await holdLocks(pooler.url);
+  {
+    await using application = new PooledApplication(pooler.url, clientCount, 1_000);
+    await sleep(TTL_MS);
+    await Promise.all([pair[0].program.stop(), pair[1].active()]);
+    await Promise.all([writer.kv.put('key', 'value'), sleep(TTL_MS)]);
+    expect(signals.flatMap(({ reason }) => reason ?? [])).toEqual([]);
+    expect([...application.found, ...application.failures]).toEqual([]);
+  }
+  // This needs every session of the pool at once.
+  expect((await stateOfSessions(pooler.url, 15)).flat()).toEqual([]);
 });

@@ -15,6 +15,7 @@ type Host = {
   readonly process: SimulatedProcess;
   readonly frontOf: (publicKey: string) => SimulatedFront;
   readonly onLinkChanged: () => void;
+  readonly onTargetLeaves: () => void;
   /** No other process reaches it, nor it any other. */
   readonly isStranger: boolean;
 };
@@ -23,6 +24,7 @@ type Host = {
 export class SimulatedFront {
   mode: Route['type'] = 'refuse';
   isStopping = false;
+  isLeaving = false;
   /** The process has ended, and its machine resets connections. */
   isReset = false;
   /** A client outside the simulation keeps calling it. */
@@ -158,6 +160,7 @@ export class SimulatedFront {
     if (target.responds && !this.isApart) {
       const isReady = !target.isStopping && (target.mode === 'hold' || (target.mode === 'serve' && target.isWell));
       Object.assign(link, { isUp: true, silentMs: 0, retryMs: POLL_MS, isReady });
+      if (target.isLeaving) this.host.onTargetLeaves();
     } else if (!wasUp || link.silentMs > LINK_TIMEOUT_MS || (target.isReset && !this.isApart)) {
       Object.assign(link, { isUp: false, silentMs: 0, retryMs: Math.min(2 * link.retryMs, MAX_RETRY_MS) });
       dropAll(this.forwarded);

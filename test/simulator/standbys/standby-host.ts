@@ -72,6 +72,7 @@ export class StandbyHost {
       frontOf,
       isStranger: traits.isStranger === true,
       onLinkChanged: () => this.election.linkChanged(),
+      onTargetLeaves: () => this.election.ownerLeaves(),
     });
     const log = (message: string, details?: object): void =>
       note('standby log', `${name} ${message} ${JSON.stringify(details)}`);
@@ -93,6 +94,7 @@ export class StandbyHost {
         createNode: (id, onFailed) => this.createNode(id, onFailed),
         route: (route) => this.follow(route),
         reachesTarget: () => this.front.reachesTarget,
+        announceLeave: () => void (this.front.isLeaving = true),
         hasWaitingClients: () => this.front.hasWaitingClients,
         fail: (error) => world.failed(node, error instanceof Error ? error : new Error(String(error))),
       },

@@ -70,6 +70,7 @@ export class StandbyProcess {
         },
         route: (route) => this.follow(route),
         reachesTarget: () => front.reachesTarget,
+        announceLeave: () => front.announceLeave(),
         canReach: (contact) => front.canReach(contact),
         hasWaitingClients: () => front.hasWaitingClients,
         fail: onFailed,
@@ -85,6 +86,7 @@ export class StandbyProcess {
     const front = await Front.open(settings, loggers, {
       contactOf: async (publicKey) => started?.contactOf(publicKey) ?? null,
       onLinkChanged: () => started?.election.linkChanged(),
+      onTargetLeaves: () => started?.election.ownerLeaves(),
       metrics: () => standbyMetrics(started?.front.isReady ?? false),
     });
     const { databaseUrl: url, nodeId, clusterId } = settings;

@@ -40,6 +40,8 @@ export interface ElectionHost {
   route(route: Route): void;
   /** Whether the link to the target of the last `forward` is up. */
   reachesTarget(): boolean;
+  /** Has each linked standby call `ownerLeaves`. The roster tells them too, but later. */
+  announceLeave?(): void;
   /** Tries to open a link to another process, and closes it again. Never rejects. Default: every link works both ways. */
   canReach?(contact: Contact): Promise<boolean>;
   /** Whether a client waits at this process for the active one, or has just given up. */

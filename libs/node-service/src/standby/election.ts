@@ -3,14 +3,14 @@ import { RESCUING } from '../cluster/rescue.js';
 import type { PartLogger } from '../ports/loggers.js';
 import type { RandomSource } from '../ports/random.js';
 import { whyKeyIsMissing } from '../secrets/key-agreement.js';
-import type { CandidateNode, ElectionHost, Readiness, Route } from './election-host.js';
+import type { CandidateNode, ElectionHost, Route } from './election-host.js';
 import { CLAIM_PAUSE_MS, EAGER_BEAT_MS, HANDOVER_MS } from './election-times.js';
 import { Heartbeat } from './heartbeat.js';
 import { LoginChecks } from './login-checks.js';
 import type { NodeFacts } from './node-facts.js';
 import { ReturnLinks } from './return-links.js';
 import { RosterWatch } from './roster-watch.js';
-import type { Stance } from './stance.js';
+import { readinessOf, type Stance } from './stance.js';
 import type { KnownProcess, Standbys } from './standbys.js';
 import { isDamage, isTransient } from './store-errors.js';
 import { Succession } from './succession.js';
@@ -115,6 +115,13 @@ export class Election implements Standbys {
     this.heartbeat.hurry();
   }
 
+  /** Call when the target of the link announces its leave. */
+  ownerLeaves(): void {
+    if (!this.isLinked || this.hasClaim || this.isStopping) return;
+    this.watch.leavingOwner = this.watch.view.owner;
+    this.standBy(0);
+  }
+
   processes(): readonly KnownProcess[] {
     const { watch, heartbeat } = this;
     const own = this.entry();
@@ -160,10 +167,11 @@ export class Election implements Standbys {
     return this.parts.roster.close();
   }
 
-  /** On a slow database, the news of a stop takes seconds to reach a standby. Leases are renewed meanwhile. */
+  /** On a slow database, a standby takes seconds to claim the store. Leases are renewed meanwhile. */
   private async linger(): Promise<void> {
     const { watch, candidacy } = this;
     this.isLeaving = this.isLingering = true;
+    this.parts.host.announceLeave?.();
     this.heartbeat.now();
     await this.waitFor(() => watch.view.owner !== candidacy.id || watch.owner?.isLeaving === true, 2 * HANDOVER_MS);
     this.isLingering = false;
@@ -352,14 +360,6 @@ export class Election implements Standbys {
     this.parts.host.route(route);
   }
 
-  private get readiness(): Readiness {
-    const { stance } = this;
-    if (stance?.type === 'unfit') return { problem: stance.reason };
-    // A link that is merely slow to come up must not make a new process look ready.
-    const isUnlinked = stance?.type === 'offer' && (stance.isDue || this.succession.hasBeenReady);
-    return isUnlinked || stance?.type === 'await' ? 'offered' : 'ofTarget';
-  }
-
   private route(): Route {
     const { self, host } = this.parts;
     const { owner, view } = this.watch;
@@ -379,7 +379,7 @@ export class Election implements Standbys {
     const isFollowed = owner.state !== 'stopping' && this.watch.liveness(owner) === 'live';
     const isOther = owner.contact.publicKey !== self.contact.publicKey;
     return isFollowed && isOther
-      ? { type: 'forward', target: owner.contact, readiness: this.readiness }
+      ? { type: 'forward', target: owner.contact, readiness: readinessOf(this.stance, this.succession.hasBeenReady) }
       : { type: 'hold' };
   }
 

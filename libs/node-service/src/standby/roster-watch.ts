@@ -20,6 +20,8 @@ type Pulse = {
  */
 export class RosterWatch {
   view: RosterView = { owner: null, unlistedHeartbeat: null, processes: [] };
+  /** An owner whose link has said what its entry is about to. */
+  leavingOwner: string | null = null;
   private pulses = new Map<string, Pulse>();
   /** The last owner that fell silent before its link ended, which may therefore have only timed out. */
   private stalledOwner: string | null = null;
@@ -70,7 +72,7 @@ export class RosterWatch {
       return pulse.silentMs >= limitMs ? 'the process without standbys has stopped writing' : null;
     }
     if (owner.state === 'stopping') return `${owner.name} has stopped`;
-    if (owner.isLeaving === true) return `${owner.name} is about to stop`;
+    if (owner.isLeaving === true || owner.id === this.leavingOwner) return `${owner.name} is about to stop`;
     if (owner.heartbeat === null && this.successorOf(owner)?.state === 'standby')
       return `${owner.name} has given up its claim`;
     // On a slow database, a healthy owner may have timed out and be reconnecting.

@@ -1,5 +1,6 @@
 import type { DataFacts, ListedProcess, ProcessEntry } from '@latchkey/replica';
 import { whyKeyIsMissing } from '../secrets/key-agreement.js';
+import type { Readiness } from './election-host.js';
 import { DEFER_MS, DEPLOY_MS, ONE_WAY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from './election-times.js';
 
 /** What a process without the claim does about it. */
@@ -61,6 +62,13 @@ export function stanceOf(situation: Situation): Stance {
   if (self.hasReachedOwner !== true) return stanceWithoutLink(situation, owner);
   const ownersFlaw = owner.state === 'active' && situation.mayRelieve ? whyWorse(owner, self, self.data) : null;
   return ownersFlaw === null ? FOLLOW : { type: 'claim', reason: `${owner.name} ${ownersFlaw}` };
+}
+
+export function readinessOf(stance: Stance | null, hasBeenReady: boolean): Readiness {
+  if (stance?.type === 'unfit') return { problem: stance.reason };
+  // A link that is merely slow to come up must not make a new process look ready.
+  const isUnlinked = stance?.type === 'offer' && (stance.isDue || hasBeenReady);
+  return isUnlinked || stance?.type === 'await' ? 'offered' : 'ofTarget';
 }
 
 /** Nothing tells a deploy without a private network from a laptop with the same URL, except where the clients go. */

@@ -42,6 +42,7 @@ const DEAD_HOST_LIMITS = JSON.stringify({
 });
 
 const scopes = new WeakMap<ClientBase, TransactionScope>();
+const wires = new WeakMap<ClientBase, SharedWire>();
 
 /**
  * Configures and marks the session if it is the connection's own, and otherwise each of its transactions. Postgres
@@ -77,7 +78,7 @@ export async function prepareSession(client: ClientBase, name: string, settings:
   const share = (other: ClientBase, otherName: string, wanted: Settings): Session => {
     const supported = Object.fromEntries(Object.entries(wanted).filter(([key]) => known.includes(key)));
     const scope = new TransactionScope({ ...found, mark: markOf(otherName) }, supported);
-    SharedWire.install(connectionOf(other), scope);
+    wires.set(other, SharedWire.install(connectionOf(other), scope));
     forgoNamedStatements(other);
     scopes.set(other, scope);
     return { locator: scope.tag, server: found.server, ...(offersStartTime && { share }) };
@@ -88,6 +89,23 @@ export async function prepareSession(client: ClientBase, name: string, settings:
 /** Whether a pooler may give the client's server session to others between two transactions. */
 export function isShared(client: ClientBase): boolean {
   return scopes.has(client);
+}
+
+/** Behind a pooler, waits for a server session, and keeps it until `releaseSession`. @throws any error of the client */
+export async function keepSession(client: ClientBase): Promise<void> {
+  const wire = wires.get(client);
+  if (wire === undefined) return;
+  wire.keepsSession = true;
+  await client.query('SELECT');
+}
+
+/** The session goes back to the pool now, or after the transaction under way. Never rejects. */
+export async function releaseSession(client: ClientBase): Promise<void> {
+  const wire = wires.get(client);
+  if (wire === undefined) return;
+  wire.keepsSession = false;
+  // A broken connection has no session, and its next statement reports the cause.
+  if (wire.isParked) await client.query('SELECT').catch(() => undefined);
 }
 
 /** Changes settings for all later transactions of the client. Use it instead of `SET`. A rollback may undo it. */

@@ -23,7 +23,7 @@ import { connectAsAddressed } from './connect-as-addressed.js';
 import { DatabaseLink, type LinkConfig } from './database-link.js';
 import { ignoredParameters } from './ignored-parameters.js';
 import { logIn, warnOnce } from './logins.js';
-import { isShared, prepareSession, type Session, type SessionLocator } from './session-setup.js';
+import { isShared, prepareSession, releaseSession, type Session, type SessionLocator } from './session-setup.js';
 import { noteStep, startWait } from './slow-steps.js';
 import { SERVER_CHANGED, type Settings } from './transaction-scope.js';
 import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-views.js';
@@ -229,6 +229,8 @@ export class StoreConnection {
     const closeTimer = setTimeout(() => this.link.destroy(), CLOSE_TIMEOUT_MS);
     try {
       if (last !== undefined) await this.client.query(last).catch(() => undefined);
+      // A pooler would have to close a server session that is left in a transaction.
+      await releaseSession(this.client);
       await this.runner.release();
       if (this.dataSource.isInitialized) await this.dataSource.destroy();
     } catch {

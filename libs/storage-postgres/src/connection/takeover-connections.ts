@@ -1,5 +1,6 @@
 // A login takes at least five round trips, and six steps of a takeover need a connection. So three are opened side by
 // side, and the short steps pass one of them along. That is no more than the steps hold at once in any case.
+import type { KeptSessions } from './kept-sessions.js';
 import { sessionName } from './session-names.js';
 import { openWithSpares } from './spare-connections.js';
 import type { StoreConnection } from './store-connection.js';
@@ -15,12 +16,21 @@ const MAX_IDLE_MS = 10_000;
 const reserves = new Map<string, Reserve>();
 
 /** @param share of the heartbeat's connection. It spares each new one two waits in a pooler's queue */
-export function openReserve(url: string, nodeId: string, share?: StoreConnection['share']): void {
+export function openReserve(
+  url: string,
+  nodeId: string,
+  share?: StoreConnection['share'],
+  sessions?: KeptSessions,
+): void {
   void endReserve(url);
   const reserve: Reserve = new Map();
   reserves.set(url, reserve);
   for (const use of ['step', 'preview', 'log'] as const) {
-    const opening = openWithSpares(url, sessionName(nodeId, use === 'log' ? use : 'claim'), undefined, share).catch(
+    const opening = openWithSpares(url, sessionName(nodeId, use === 'log' ? use : 'claim'), undefined, share).then(
+      async (connection) => {
+        await sessions?.add(connection);
+        return connection;
+      },
       () => null,
     );
     keep(reserve, use, opening);

@@ -3,6 +3,7 @@ import { DatabaseError } from 'pg';
 import { clientConfig } from '../connection/client-config.js';
 import { parseConnectionString } from '../connection/connection-string.js';
 import { shownAddress } from '../connection/database-address.js';
+import { KeptSessions } from '../connection/kept-sessions.js';
 import { LockWatch } from '../connection/lock-watch.js';
 import { storeFailure } from '../connection/postgres-failure.js';
 import { checkDurability, requireTransactions } from '../connection/server-check.js';
@@ -76,7 +77,7 @@ export class PostgresRoster implements Roster {
   async claim(owner: string, previousOwner: string | null): Promise<void> {
     const { options } = this;
     try {
-      if (options.copies !== undefined) openReserve(options.url, options.nodeId, this.session?.connection.share);
+      if (options.copies !== undefined) this.prepareTakeover();
       const connection =
         (await takeReserved(options.url, 'step')) ??
         (await openWithSpares(options.url, sessionName(options.nodeId, 'claim')));
@@ -114,9 +115,17 @@ export class PostgresRoster implements Roster {
     await this.session?.end();
   }
 
+  private prepareTakeover(): void {
+    const { options, session } = this;
+    const sessions = session?.isQueued === true ? new KeptSessions() : undefined;
+    openReserve(options.url, options.nodeId, session?.connection.share, sessions);
+    if (sessions !== undefined) void session?.join(sessions);
+  }
+
   private async connect(): Promise<RosterSession> {
     const { options } = this;
-    const open = (): Promise<StoreConnection> => openWithSpares(options.url, sessionName(options.nodeId, 'heartbeat'));
+    const open = (share?: StoreConnection['share']): Promise<StoreConnection> =>
+      openWithSpares(options.url, sessionName(options.nodeId, 'heartbeat'), undefined, share);
     const connection = await open();
     try {
       const session = new RosterSession(connection, open);

@@ -4,8 +4,10 @@ import { randomInt } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { LogStoreError, type ListedProcess, type ProcessEntry } from '@latchkey/replica';
 import { escapeLiteral, type QueryConfig, type QueryResultRow } from 'pg';
+import type { KeptSessions } from '../connection/kept-sessions.js';
 import { unlessOvertaken } from '../connection/overtaking.js';
 import { configure, isShared } from '../connection/session-setup.js';
+import { startWait } from '../connection/slow-steps.js';
 import { hasStartTime } from '../connection/start-time.js';
 import type { StoreConnection } from '../connection/store-connection.js';
 import { IDENTITY_TABLE, PROCESS_TABLE, STORE_TABLE } from '../schema-names.js';
@@ -19,6 +21,9 @@ const KEY_RANGE = 2 ** 31;
 /** A link that drops bytes in silence must be replaced while leases last. A slow database is doubted later. */
 const MIN_PATIENCE_MS = 2_000;
 const PATIENCE_FACTOR = 4;
+/** A pooler has a queue if one of the last few statements has waited this long. */
+const QUEUE = { minMs: 200, statementCount: 5 };
+const POOLED_SETTINGS = { synchronous_commit: 'off', default_transaction_read_only: 'off' };
 
 /** Adds no row to emptied tables, where it would collide with the one that a restore is about to load. */
 const publish = (id: string, key: string, entry: string): string => `
@@ -48,6 +53,8 @@ export class RosterSession {
   private readonly reader = new BeatReader();
   private published = '';
   private patienceMs = MIN_PATIENCE_MS;
+  private waitsMs: readonly number[] = [];
+  private lastResponse: Promise<unknown> | undefined;
   private beacon: LockBeacon | null = null;
   private isEnded = false;
   private readonly isPooled: boolean;
@@ -57,12 +64,30 @@ export class RosterSession {
 
   /** @param connectAgain opens another connection like this one */
   constructor(
-    readonly connection: StoreConnection,
-    private readonly connectAgain: () => Promise<StoreConnection>,
+    public connection: StoreConnection,
+    private readonly connectAgain: (share?: StoreConnection['share']) => Promise<StoreConnection>,
   ) {
     this.isPooled = isShared(connection.client);
     this.hasCounter = this.isPooled && hasStartTime(connection.client);
     this.probe = new LoginProbe(connection);
+  }
+
+  get isQueued(): boolean {
+    return this.isPooled && Math.max(...this.waitsMs) - this.connection.link.loginMs >= QUEUE.minMs;
+  }
+
+  /** Goes on with a new connection to the same server, because the present one may be in the queue already. Never rejects. */
+  async join(sessions: KeptSessions): Promise<void> {
+    const { share } = this.connection;
+    const next = share && (await this.connectAgain(share).catch(() => undefined));
+    if (next === undefined) return;
+    await configure(next.client, POOLED_SETTINGS);
+    if (this.isEnded) return next.end();
+    const former = this.connection;
+    this.connection = next;
+    void sessions.add(next);
+    await Promise.allSettled([this.lastResponse]);
+    await former.end();
   }
 
   /** A pooled process gets no hints, and learns of a change with its next beat. */
@@ -71,7 +96,7 @@ export class RosterSession {
     this.onChange = onChange;
     // A slow disk must not stop heartbeats, and neither must a database that was made read-only because its disk is
     // full. The commit of a claim flushes the entry that precedes it.
-    if (this.isPooled) return configure(client, { synchronous_commit: 'off', default_transaction_read_only: 'off' });
+    if (this.isPooled) return configure(client, POOLED_SETTINGS);
     client.on('notification', ({ payload }) => {
       if (payload !== this.id) onChange();
     });
@@ -185,11 +210,14 @@ export class RosterSession {
 
   private async query<Row extends QueryResultRow>(query: QueryConfig, connection = this.connection): Promise<Row[]> {
     const startedAtMs = performance.now();
-    const response = connection.client.query<Row>(query);
+    const waitedMs = startWait();
+    const response = (this.lastResponse = connection.client.query<Row>(query));
     const { rows } = await unlessOvertaken(response, connection, this.patienceMs, this.connectAgain);
     const durationMs = performance.now() - startedAtMs;
     // Only the beacon's statements never wait for the pool, so they say nothing of its speed.
-    if (connection === this.connection) this.patienceMs = Math.max(MIN_PATIENCE_MS, PATIENCE_FACTOR * durationMs);
+    if (connection !== this.connection) return rows;
+    this.patienceMs = Math.max(MIN_PATIENCE_MS, PATIENCE_FACTOR * durationMs);
+    this.waitsMs = [...this.waitsMs, waitedMs()].slice(-QUEUE.statementCount);
     return rows;
   }
 }

@@ -36,6 +36,8 @@ export type FrontHost = {
   contactOf(publicKey: string): Promise<Contact | null>;
   /** The link to the target came up or went down. */
   onLinkChanged(): void;
+  /** The target has called `announceLeave`. */
+  onTargetLeaves?(): void;
   /** The `/metrics` of a process that does not serve. */
   metrics(): Promise<string>;
 };
@@ -76,6 +78,7 @@ export class Front {
   /** It has neither served nor had a link. Any other process lacks one only during a takeover or a fault. */
   private isNew = true;
   private isStopping = false;
+  private isLeaving = false;
   private closing: Promise<void> | null = null;
 
   private constructor(
@@ -165,6 +168,11 @@ export class Front {
     this.gate.tellLinks();
   }
 
+  announceLeave(): void {
+    this.isLeaving = true;
+    this.beginStop();
+  }
+
   close(): Promise<void> {
     return (this.closing ??= this.drain());
   }
@@ -223,6 +231,7 @@ export class Front {
         this.noteReadiness();
         if (takes !== target.report?.takes) this.lobby.reconsider();
         takes = target.report?.takes;
+        if (target.report?.isLeaving === true) this.host.onTargetLeaves?.();
       },
     });
     return target;
@@ -267,7 +276,7 @@ export class Front {
 
   private report(): Report {
     const { mode } = this;
-    if (this.isStopping) return { takes: 'none', problem: 'the active process is stopping' };
+    if (this.isStopping) return { takes: 'none', problem: 'the active process is stopping', isLeaving: this.isLeaving };
     if (mode.kind === 'serve') return { takes: 'all', problem: this.problem() };
     if (isRenewing(mode)) return { takes: 'renewals', problem: null };
     if (mode.kind !== 'refuse') return { takes: 'none', problem: mode.kind === 'hold' ? null : TAKEOVER };

@@ -12,6 +12,8 @@ export type Report = {
   readonly takes: 'all' | 'renewals' | 'diagnostics' | 'none';
   /** Why its standbys are not ready. Null if it is ready or loading. */
   readonly problem: string | null;
+  /** It is stopping, and serves only until a standby has claimed the store. */
+  readonly isLeaving?: boolean;
   /** The caller is not admitted, for the reason in `problem`. */
   readonly isRefusal?: boolean;
 };

@@ -6,13 +6,13 @@ import { onEachSession, stateOfSessions } from '../../../../../test/support/pool
 import { Pooler, type PgbouncerOptions } from '../../../../../test/support/poolers.js';
 import { queryOnce } from '../../../../../test/support/postgres.js';
 import { copyIn, runLean } from '../pg-internals.js';
-import { configure } from '../session-setup.js';
+import { configure, keepSession, releaseSession } from '../session-setup.js';
 import { StoreConnection } from '../store-connection.js';
 import { copyOut } from '../statement-batch.js';
 
 const POOL_SIZE = 3;
 const SEED = 7;
-const STEPS = 300;
+const STEPS = 600;
 
 const SETTINGS = `concat_ws(' ', current_user = session_user, ${[
   'application_name',
@@ -35,6 +35,10 @@ const CARELESS_APPLICATION = `
   SET default_transaction_read_only = on; SET statement_timeout = '7s'; SET lock_timeout = 1; SET enable_tidscan = off;
   SET idle_in_transaction_session_timeout = '1h'; SET ROLE pg_monitor`;
 
+const OPEN_TRANSACTIONS = `
+  SELECT backend_xmin, (SELECT count(*) FROM pg_locks WHERE pid = a.pid AND locktype <> 'virtualxid') AS locks
+  FROM pg_stat_activity a WHERE datname = current_database() AND state = 'idle in transaction'`;
+
 type Request = (client: ClientBase, number: number) => Promise<unknown>;
 
 const rowsOf = async (result: Promise<{ rows: unknown } | { rows: unknown }[]>): Promise<unknown> =>
@@ -49,6 +53,7 @@ const REQUESTS: readonly Request[] = [
   sql(`SELECT ${SETTINGS}, (SELECT sum(n) FROM latchkey.numbers)`),
   sql(`INSERT INTO latchkey.numbers VALUES (1); SELECT ${SETTINGS}`),
   sql('INSERT INTO latchkey.numbers VALUES (2); SELECT 1 / 0'),
+  sql('SELEKT'),
   // It allows no transaction, so it has the application's role, which cannot use the node's schema.
   sql('VACUUM pg_catalog.pg_am'),
   (client, n) => rowsOf(client.query(`INSERT INTO latchkey.numbers VALUES ($1) RETURNING n, ${SETTINGS}`, [n])),
@@ -69,6 +74,13 @@ const BEGINNINGS = [
   'BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ READ ONLY; LOCK TABLE latchkey.numbers IN ACCESS SHARE MODE',
 ];
 
+const WHOLE_TRANSACTIONS = [
+  `BEGIN; INSERT INTO latchkey.numbers VALUES (3); SELECT ${SETTINGS}; COMMIT`,
+  'BEGIN; INSERT INTO latchkey.numbers VALUES (4); ROLLBACK',
+  'BEGIN; SELEKT; COMMIT',
+  "SELECT '; COMMIT', '; BEGIN'",
+];
+
 /** Runs the seed's requests, in and outside transactions, and returns each result or error. */
 async function transcriptOf(url: string): Promise<readonly unknown[]> {
   const connection = await StoreConnection.open(url, 'latchkey n1');
@@ -85,6 +97,10 @@ async function transcriptOf(url: string): Promise<readonly unknown[]> {
   await client.query('CREATE TABLE latchkey.numbers (n integer)');
   while (transcript.length < STEPS) {
     if (random() < 0.1) await configure(client, { statement_timeout: 20_000 + transcript.length });
+    if (random() < 0.1) await keepSession(client);
+    // It takes effect while a request is in flight, or between two.
+    if (random() < 0.1) pick([queueMicrotask, setImmediate])(() => void releaseSession(client));
+    if (random() < 0.1) await run(sql(pick(WHOLE_TRANSACTIONS)));
     if (random() < 0.7) await run(pick(REQUESTS));
     else {
       await run(sql(pick(BEGINNINGS)));
@@ -92,6 +108,7 @@ async function transcriptOf(url: string): Promise<readonly unknown[]> {
       await run(sql(pick(['COMMIT', 'ROLLBACK'])));
     }
   }
+  await keepSession(client);
   await client.query('DROP TABLE latchkey.numbers');
   await connection.end();
   return transcript;
@@ -122,6 +139,30 @@ export function testSharedWire(poolers: readonly PgbouncerOptions[]): void {
           expect(await transcriptOf(pooler.url)).toEqual(direct);
           expect(await sessions()).toEqual(before);
         }
+      });
+
+      it('keeps its session on request, with each write committed and no snapshot or lock', async () => {
+        const { url } = await createManagedDatabase();
+        await queryOnce(url, 'CREATE TABLE latchkey.numbers (n integer)');
+        await using pooler = await Pooler.pgbouncer(url, { ...options, poolSize: 1 });
+        const connection = await StoreConnection.open(pooler.url, 'latchkey n1');
+        onTestFinished(() => connection.end());
+        const { client } = connection;
+        const [insert, count] = ['INSERT INTO latchkey.numbers VALUES', 'SELECT count(*) FROM latchkey.numbers'];
+        await keepSession(client);
+        const queued = queryOnce(pooler.url, count);
+        const writes = [
+          () => client.query(`${insert} (1)`),
+          () => client.query(`${insert} ($1)`, [2]),
+          () => client.query('BEGIN').then(() => client.query(`${insert} (3); COMMIT`)),
+        ];
+        for (const [index, write] of writes.entries()) {
+          await write();
+          expect(await queryOnce(url, count)).toEqual([{ count: String(index + 1) }]);
+          expect(await queryOnce(url, OPEN_TRANSACTIONS)).toEqual([{ backend_xmin: null, locks: '0' }]);
+        }
+        await releaseSession(client);
+        expect(await queued).toEqual([{ count: '3' }]);
       });
 
       it('takes no write in a database that an administrator has made read-only', async () => {
