@@ -3,6 +3,8 @@ import { LogStoreError, type Clock, type IdentityStore, type Replica } from '@la
 /** The least time between two tests, however often the node is asked. */
 const MIN_INTERVAL_MS = 1_000;
 const MAX_DURATION_MS = 5_000;
+/** A test may log in, send several statements, and wait behind another call that does. Each can take as long as a write. */
+const MAX_WRITES = 10;
 
 type WriteTestParts = {
   readonly store: Pick<IdentityStore, 'testWrite'>;
@@ -40,7 +42,9 @@ export class WriteTest {
     // A failure is retested until it is gone, so that it does not outlast the repair.
     if (this.failure !== null) this.request();
     if (this.failure !== null) return [`a test write to its store failed: ${this.failure}`];
-    const hangs = this.parts.clock.nowMs() - (this.runningSinceMs ?? Infinity) >= MAX_DURATION_MS;
+    const { clock, replica } = this.parts;
+    const runningMs = clock.nowMs() - (this.runningSinceMs ?? Infinity);
+    const hangs = runningMs >= MAX_DURATION_MS && runningMs >= MAX_WRITES * replica.status().writeDelayMs;
     return hangs ? [`a test write to its store has not finished within ${MAX_DURATION_MS / 1_000} s`] : [];
   }
 
