@@ -4,6 +4,7 @@ import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 import { compact, del, delPrefix, enter, grant, lease, leave, put, revoke, txn } from '../test-support/commands.js';
+import { lockEnter, timedEnter } from '../test-support/lock-commands.js';
 import { restored, rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
@@ -23,6 +24,9 @@ describe('a state above its quota', () => {
     ['a longer value', put('a', `${VALUE}v`)],
     ['a setting, whose history grows too', txn([], [del('a'), put('config/app/a', '1')])],
     ['a new lock', enter('other', 1)],
+    ['a new read lock', lockEnter('other', 1, { mode: 'shared' })],
+    ['a new waiter', lockEnter('held', 1)],
+    ['a new timed hold', timedEnter('other', 1, 11)],
     ['a nested transaction that grows', txn([], [del('a'), txn([], [put('c', `${VALUE}v`)])])],
     ['a transaction that deletes one key twice', txn([], [del('a'), delPrefix('a'), put('c', `${VALUE}v`)])],
   ])('refuses %s and changes nothing', (_name, command) => {

@@ -56,6 +56,16 @@ describe('an instance', () => {
     expect(sectionsOf(store.save(machine.state.takeChanges()).rows)).not.toContain(SECTIONS.instances);
   });
 
+  it('is forgotten when abandoned timed holds displace its ended lease', () => {
+    const machine = registered();
+    const ends = Array.from({ length: MAX_ENDED_LEASES }, (_, index): Command => ({
+      type: 'timedEnd',
+      leaseId: lease(2 + index),
+    }));
+    machine.run(revoke(1), ...ends);
+    expect(machine.state.instances.lastKnown(lease(1))).toBeNull();
+  });
+
   it('is refused over the quota, unless it only repeats itself', () => {
     const machine = registered();
     machine.run(grant(2), { type: 'clusterUpdate', version: CURRENT_BEHAVIOUR, quotaBytes: machine.state.dataBytes });

@@ -5,6 +5,7 @@ import { MAX_LEASES, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
 import { StateMachine } from '../state-machine.js';
 import { enter, grant, lease, put, revoke } from '../test-support/commands.js';
 import { lockEnter, timedEnter } from '../test-support/lock-commands.js';
+import { rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
 const TTL_MS = 10_000;
@@ -156,6 +157,13 @@ describe('a new TTL', () => {
     expect(new TestMachine().run(grant(1), retime(1, ttlMs)).outcomes[1]).toMatchObject(outcome);
   });
 
+  it('replaces the TTL and the checkpoint of a live lease, and is refused for any other', () => {
+    const machine = new TestMachine();
+    machine.run(grant(1), { type: 'leaseCheckpoint', leaseId: lease(1), remainingTtlMs: 5, lessorTerm: 1 });
+    expect(machine.run(retime(1, 500), retime(2, 500)).outcomes[1]).toMatchObject({ code: 'LEASE_NOT_FOUND' });
+    expect(machine.state.lease(lease(1))).toMatchObject({ ttlMs: 500, remainingTtlMs: null });
+  });
+
   it('with a condition applies once, and only to a timed hold', () => {
     const machine = new TestMachine();
     machine.run(grant(1), timedEnter('a', 1, 2));
@@ -173,4 +181,19 @@ it.each([
   machine.run(grant(1), grant(2), lockEnter('a', 1, { delayMs: TTL_MS }));
   expect(machine.run(end).leaseChanges[0]).toMatchObject({ type: 'ended', reason });
   expect(machine.do(enter('a', 2))).toMatchObject({ type });
+});
+
+it('reports the release of a timed hold as a revocation of its lease', () => {
+  const machine = new TestMachine();
+  machine.run(grant(1), timedEnter('a', 1, 2));
+  expect(machine.run({ type: 'timedEnd', leaseId: lease(2) }).leaseChanges).toMatchObject([{ reason: 'revoked' }]);
+});
+
+it('leaves no row of the cached outcomes of an ended session', () => {
+  const [used, unused] = [new TestMachine(), new TestMachine()];
+  used.run(grant(1));
+  used.session(1, 0, new Map([[1, put('k', 'v')]]));
+  used.run(revoke(1));
+  unused.run(grant(1), put('k', 'v'), revoke(1));
+  expect(rowsOf(used.state)).toHaveLength(rowsOf(unused.state).length);
 });

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../commands.js';
+import { leaseId } from '../ids.js';
 import { MAX_KEY_BYTES, MAX_LEASE_TTL_MS, MAX_VALUE_BYTES, MIN_LEASE_TTL_MS } from '../limits.js';
-import { enter, evict, grant, lease, leave, put } from '../test-support/commands.js';
+import { del, enter, evict, grant, lease, leave, put, txn } from '../test-support/commands.js';
 import { expire, lockEnter, lockLeave, timedEnter } from '../test-support/lock-commands.js';
 import { TestMachine } from '../test-support/test-machine.js';
-import { MAX_CHAIN_TOKENS, MAX_LOCK_DELAY_MS, MAX_PERMITS } from './command-types.js';
+import { MAX_CHAIN_TOKENS, MAX_LOCK_DELAY_MS, MAX_PERMITS, type LockTerms } from './command-types.js';
 
 type Row = readonly [what: string, lastOutcome: string, commands: readonly Command[]];
 
@@ -15,6 +16,11 @@ const permits = (weight: number, of = 3) => ({ mode: 'semaphore', weight, permit
 const end = (hold: number): Command => ({ type: 'timedEnd', leaseId: lease(hold) });
 const longName = (more: number): string => 'n'.repeat(MAX_KEY_BYTES - `locks//${lease(1)}`.length + more);
 const largeValue = (more: number): { value: Uint8Array } => ({ value: new Uint8Array(MAX_VALUE_BYTES + more) });
+
+function timedWith(terms: Partial<LockTerms>): Command {
+  const request = lockEnter('a', 1, terms);
+  return { ...request, type: 'timedEnter', terms: { ...request.terms, ttlMs: 500 }, holdId: lease(11) };
+}
 
 function after(commands: readonly Command[]): { machine: TestMachine; last: string | undefined } {
   const machine = new TestMachine();
@@ -52,6 +58,8 @@ const NEW: readonly Row[] = [
     'acquired',
     [enter('a', 3), timedEnter('a', 1, 11), lockLeave('a', 1), leave('a', 3), enter('a', 2)],
   ],
+  ['for a timed read lock', 'MALFORMED', [timedWith(READ)]],
+  ['for a timed lock with a delay', 'MALFORMED', [timedWith(DELAY)]],
   ['without a name', 'MALFORMED', [{ ...lockEnter('a', 1), names: [] }]],
   ['with an empty name', 'MALFORMED', [lockEnter('', 1)]],
   ['with an empty plain name', 'MALFORMED', [enter('', 1)]],
@@ -220,4 +228,49 @@ it('frees the locks of an expired holder when one lease for their delay has expi
   expect(granted).toMatchObject([{ ttlMs: DELAY.delayMs }]);
   machine.run(...granted.map(({ leaseId }) => expire(leaseId)));
   expect(machine.do(lockEnter('a b', 2))).toMatchObject({ type: 'acquired' });
+});
+
+it('counts a lock delay under the same lease in every build, and under another if that id is taken', () => {
+  const delayLease = (...before: Command[]): unknown =>
+    after([...before, lockEnter('a', 1, DELAY), expire(lease(1))]).machine.state.queue('locks', 'a')[0]?.record.leaseId;
+  const usual = leaseId('75df8211b198a8a9');
+  expect(delayLease()).toBe(usual);
+  expect(delayLease({ type: 'leaseGrant', leaseId: usual, ttlMs: 500 })).not.toBe(usual);
+});
+
+it.each([
+  ['mode', lockEnter('a', 1), lockEnter('a', 1, READ)],
+  ['weight', lockEnter('a', 1, permits(1)), lockEnter('a', 1, permits(2))],
+  ['permits', lockEnter('a', 1, permits(1)), lockEnter('a', 1, permits(1, 4))],
+  ['delay', lockEnter('a', 1), lockEnter('a', 1, DELAY)],
+  ['call chain', lockEnter('a', 1, { chain: [7] }), lockEnter('a', 1, { chain: [8] })],
+  ['TTL', timedEnter('a', 1, 11), timedEnter('a', 1, 11, 6_000)],
+  ['abandoned hold', end(11), end(12)],
+])('has the %s of a request in the state hash', (_what, ...commands) => {
+  const [one, other] = commands.map((command) => after([enter('a', 2), command]).machine.state.stateHash);
+  expect(one).not.toBe(other);
+});
+
+it('ends a timed hold once, and keeps no trace of a repeated end', () => {
+  const [one, other] = [11, 12].map((repeated) => {
+    const { machine } = after([timedEnter('a', 1, 11), end(12)]);
+    expect(machine.run(end(11), end(repeated)).outcomes).toMatchObject([{ left: true }, { left: false }]);
+    return machine.state.stateHash;
+  });
+  expect(one).toBe(other);
+});
+
+it('keeps the lease of a waiter for a timed hold that leaves beside another hold', () => {
+  const { machine } = after([timedEnter('a', 2, 12), timedEnter('a', 1, 11), lockLeave('a', 1)]);
+  expect(machine.state.lease(lease(1))).not.toBeNull();
+});
+
+it('releases several locks in the order of their names, whichever the release names', () => {
+  const { machine } = after([lockEnter('b a', 1), enter('b', 2), enter('a', 3)]);
+  expect(machine.run(lockLeave('b', 1)).grants.map(({ name }) => name)).toEqual(['a', 'b']);
+});
+
+it('grants nothing to a request that loses one key in the revision that frees its other lock', () => {
+  const { machine } = after([enter('a', 1), enter('b', 1), lockEnter('a b', 2)]);
+  expect(machine.run(txn([], [del(`locks/a/${lease(2)}.c`), del(`locks/b/${lease(1)}`)])).grants).toEqual([]);
 });
