@@ -5,6 +5,7 @@ import { OUTCOME_UNKNOWN, OVERLOADED } from './test-support/local-log.js';
 
 const OTHER = leaseId('0000000000000002');
 const CHECKPOINT: Command = { type: 'leaseCheckpoint', leaseId: LEASE, remainingTtlMs: 400, lessorTerm: 1 };
+const REVOKE: Command = { type: 'leaseRevoke', leaseId: LEASE };
 const retime = (ttlMs: number): Command => ({ type: 'leaseRetime', leaseId: LEASE, ttlMs, unchangedSince: null });
 
 function leading(ttlMs: number = TTL_MS): ReturnType<typeof world> {
@@ -37,9 +38,68 @@ describe('a new TTL', () => {
     await clock.advance(250);
     expect(lessor.remaining([LEASE])).toEqual([{ ttlMs: 5_000, remainingMs: 4_800 }]);
   });
+
+  it.each(['a renewal', 'a new term', 'a step-down'])(
+    'after a checkpoint is not renewed by the lessor after %s',
+    async (event) => {
+      const { clock, log, lessor, quorum } = leading();
+      log.apply([CHECKPOINT, retime(5_000)]);
+      if (event === 'a renewal') await lessor.renew([LEASE]);
+      else if (event === 'a new term') lessor.start(2);
+      else lessor.stop();
+      const { confirmations } = quorum;
+      await clock.advance(500);
+      expect(quorum.confirmations).toBe(confirmations);
+    },
+  );
+});
+
+it('checkpoints each live lease once, also if they need two entries', async () => {
+  const { clock, log } = leading();
+  const ids = Array.from({ length: 513 }, (_, index) => leaseId(String(index + 2).padStart(16, '0')));
+  log.apply([REVOKE, ...ids.map((id): Command => ({ type: 'leaseGrant', leaseId: id, ttlMs: TTL_MS }))]);
+  const sizes: number[] = [];
+  log.onApply(({ outcomes }) => sizes.push(outcomes.length));
+  await clock.advance(TTL_MS / 2);
+  expect(sizes).toEqual([512, 1]);
 });
 
 describe('an expiry', () => {
+  it.each(['a revocation', 'a step-down'])('is not proposed after %s while the quorum was asked', async (event) => {
+    const { clock, log, lessor, quorum } = leading(500);
+    quorum.whileAsked = () => (event === 'a revocation' ? log.apply([REVOKE]) : lessor.stop());
+    await clock.advance(1_000);
+    expect([quorum.confirmations, log.proposed]).toEqual([1, []]);
+  });
+
+  it('that waited for the quorum is put off by a renewal, for one TTL', async () => {
+    const { clock, log, lessor, quorum, lives } = leading(500);
+    const { lastApplied } = log.machine;
+    quorum.isReachable = false;
+    await clock.advance(500);
+    quorum.isReachable = true;
+    await lessor.renew([LEASE]);
+    await clock.advance(499);
+    expect(log.machine.lastApplied).toBe(lastApplied);
+    await clock.advance(1);
+    expect(lives()).toBe(false);
+  });
+
+  it('waits for the one in flight', async () => {
+    const { clock, slow, grant } = leading(500);
+    grant(OTHER, 600);
+    slow.waiting = [];
+    await clock.advance(600);
+    expect(slow.waiting).toHaveLength(1);
+  });
+
+  it('that the log has refused keeps no renewal waiting', async () => {
+    const { clock, log, lessor } = leading(500);
+    log.term = 2;
+    await clock.advance(500);
+    expect(await lessor.renew([LEASE])).toEqual([{ ttlMs: 500, remainingMs: 500 }]);
+  });
+
   it('in flight lets no renewal succeed', async () => {
     const { clock, lessor, slow } = leading(500);
     slow.waiting = [];

@@ -227,6 +227,30 @@ it('counts a vacancy from its first sight, and again after the owner was back', 
   expect(types).toEqual(['offer', 'claim', 'follow', 'offer']);
 });
 
+it('is on trial from its load until most sessions are renewed, and not again', () => {
+  const { owner, self } = pair();
+  expect(self.listed.isOnTrial).toBeUndefined();
+  self.watch(owner, 'link');
+  const trials = [false, true, false].map((hasOldSessions) => {
+    self.serve({ hasOldSessions });
+    return self.listed.isOnTrial;
+  });
+  expect(trials).toEqual([true, undefined, undefined]);
+});
+
+it('does not leave a vacancy to the owner, which is listed as a standby again', () => {
+  const { owner, self } = pair();
+  owner.standbys = [owner, self];
+  expect(self.watch(owner, 'vacancy').type).toBe('claim');
+});
+
+it('forgets its link and the data when an owner without standbys takes over', () => {
+  const { owner, self } = pair();
+  self.watch(owner, 'link');
+  self.succession.sawOwner('unlisted', null);
+  expect(self.succession.published).toEqual({ reachesActive: true, hasReachedOwner: false });
+});
+
 it('follows an owner without standbys', () => {
   const { owner, self } = pair();
   self.succession.sawOwner('unlisted', null);

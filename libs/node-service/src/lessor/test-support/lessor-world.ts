@@ -10,7 +10,7 @@ type World = {
   readonly clock: VirtualClock;
   readonly log: LocalLog;
   readonly lessor: Lessor;
-  readonly quorum: { isReachable: boolean; confirmations: number };
+  readonly quorum: { isReachable: boolean; confirmations: number; whileAsked?: () => void };
   readonly slow: { waiting: (() => void)[] | null };
   readonly grant: (id?: LeaseId, ttlMs?: number) => ApplyResult;
   readonly lives: (id?: LeaseId) => boolean;
@@ -20,7 +20,7 @@ type World = {
 export function world(hasStandbys = false): World {
   const clock = new VirtualClock();
   const log = new LocalLog();
-  const quorum = { isReachable: true, confirmations: 0 };
+  const quorum: World['quorum'] = { isReachable: true, confirmations: 0 };
   /** Null: proposals are applied at once. */
   const slow: { waiting: (() => void)[] | null } = { waiting: null };
   const lessor = new Lessor({
@@ -34,6 +34,7 @@ export function world(hasStandbys = false): World {
     },
     confirmLeadership: async () => {
       quorum.confirmations += 1;
+      quorum.whileAsked?.();
       if (!quorum.isReachable) throw NO_LEADER;
     },
   });
