@@ -87,6 +87,20 @@ describe.each(SEEDS)('slow is not dead, seed %i', (seed) => {
       expect(world.network.sentBytes(leader.id, id, 'main')).toBeLessThan(1.2 * LARGE_BYTES);
   });
 
+  it.each([1, 2])(
+    'writes a large value through %i followers when every link is narrow, given the time',
+    async (count) => {
+      const { cluster, world, severity, keepsLock } = await started();
+      const followers = world.nodes.filter((node) => node !== cluster.leader).slice(0, count);
+      // The value crosses three links in a row, which alone takes longer than the default time-out.
+      const writer = await cluster.finish(cluster.connect(followers, 30_000));
+      cluster.clientLinks = { bytesPerMs: NARROW_BYTES_PER_MS / severity };
+      world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS / severity };
+      await cluster.finish(writer.kv.put('large', new Uint8Array(LARGE_BYTES)));
+      expect(await keepsLock()).toBe(true);
+    },
+  );
+
   it('sends a snapshot over a narrow link once', async () => {
     const { cluster, world, client, severity, keepsLock } = await started();
     const { leader } = cluster;

@@ -54,9 +54,9 @@ export class Cluster {
     return promise;
   }
 
-  async connect(nodes = this.world.nodes) {
+  async connect(nodes = this.world.nodes, requestTimeoutMs = REQUEST_TIMEOUT_MS) {
     const number = (this.clientCount += 1);
-    const times = { sessionTtlMs: 10_000, requestTimeoutMs: REQUEST_TIMEOUT_MS, clockRate: 1, nodeClockRateMax: 1 };
+    const times = { sessionTtlMs: 10_000, requestTimeoutMs, clockRate: 1, nodeClockRateMax: 1 };
     const client = new SdkClient(this.context, { name: `c${number}`, number, ...times });
     const core = await client.opened(nodes.map(({ id }) => id));
     return core === null ? expect.fail(`client ${number} could not connect`) : SdkClient.publicApiOf(core);

@@ -37,6 +37,8 @@ export type FailoverParts = {
   readonly listener: FailoverListener;
   /** While it is true, a move to the leader is put off for a moment. */
   readonly awaitsAnswers?: () => boolean;
+  /** Extends the stay with a node that has no leader. */
+  readonly forwardingMs?: () => number;
 };
 
 /** Takes over a connection that was replaced, and must close it. */
@@ -233,11 +235,11 @@ export class FailoverConnection {
   }
 
   #heardOfLeader(leaderId: string | null): void {
-    const { clock, random, endpoints } = this.parts;
+    const { clock, random, endpoints, forwardingMs } = this.parts;
     if (leaderId !== null) return this.#heardNothing();
     this.#isLeaderless = true;
     if (endpoints.length === 1) return;
-    this.#leaderless ??= clock.setTimer(LEADERLESS_MS * (1 + random()), () => {
+    this.#leaderless ??= clock.setTimer(LEADERLESS_MS * (1 + random()) + (forwardingMs?.() ?? 0), () => {
       this.#leaderless = null;
       this.failOver(LEADERLESS);
     });

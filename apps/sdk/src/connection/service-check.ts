@@ -17,7 +17,10 @@ const UNUSED_LEASE_ID = '7fffffffffffffff';
 
 type ServiceCheckParts = {
   readonly clock: Clock;
-  readonly requests: Pick<RequestPipeline, 'submit' | 'awaitsAnswers' | 'servedCount' | 'requestTimeoutMs'>;
+  readonly requests: Pick<
+    RequestPipeline,
+    'submit' | 'awaitsAnswers' | 'forwardingMs' | 'servedCount' | 'requestTimeoutMs'
+  >;
   readonly endpointCount: number;
   readonly isNeeded: () => boolean;
   readonly failed: (reason: string) => void;
@@ -60,7 +63,8 @@ export class ServiceCheck {
     };
     const arrived = (): void => {
       // Deferred, because the response may be unread after the event loop was blocked.
-      if (this.#call === call) timer = clock.setTimer(patienceMs, () => clock.defer(timedOut));
+      if (this.#call === call)
+        timer = clock.setTimer(patienceMs + requests.forwardingMs(), () => clock.defer(timedOut));
     };
     const ended = (): void => {
       timer?.cancel();

@@ -10,6 +10,7 @@ import { decideOnRefusal, unknownAfterRefusal } from './answer-decision.js';
 import { DelayedRetries } from './delayed-retries.js';
 import { DeadlineSweep } from './deadline-sweep.js';
 import { FollowUps } from './follow-ups.js';
+import { forwardingMs } from './forwarding-time.js';
 import { buildFrames } from './frame-builder.js';
 import { isOutsideWindow, mayUseReserve, needsLeader } from './operation-traits.js';
 import type { PendingRequest } from './pending-request.js';
@@ -39,6 +40,7 @@ export class RequestPipeline implements RequestPort {
   /** Successful responses that needed a leader. */
   servedCount = 0;
   readonly #pending = new UnansweredRequests();
+  readonly forwardingMs = (): number => forwardingMs(this.#pending, this.requestTimeoutMs);
   /** The requests to send, in order of ids. */
   #outbox: PendingRequest[] = [];
   /** Whether a request in the outbox may be sent despite a full window. If not, the long remainder is not scanned. */
@@ -55,7 +57,7 @@ export class RequestPipeline implements RequestPort {
   #session: string | null = null;
   #connected = false;
   #flushDeferred = false;
-  #unavailableSinceMs: number | null = null;
+  #leavesNodeAtMs: number | null = null;
   /** What new requests fail with. */
   #refusal: LatchkeyError | null = null;
   #closed = false;
@@ -96,7 +98,7 @@ export class RequestPipeline implements RequestPort {
 
   connected(): void {
     this.#connected = true;
-    this.#unavailableSinceMs = null;
+    this.#leavesNodeAtMs = null;
     this.#retryDelayed();
   }
 
@@ -150,7 +152,7 @@ export class RequestPipeline implements RequestPort {
       if (ok === 1) {
         if (needsLeader(pending)) {
           this.servedCount += 1;
-          this.#unavailableSinceMs = null;
+          this.#leavesNodeAtMs = null;
         }
         this.#delayed.succeeded();
         this.#pending.delete(pending);
@@ -294,9 +296,9 @@ export class RequestPipeline implements RequestPort {
 
   #noteUnavailable(body: ErrorBody): void {
     const nowMs = this.parts.clock.nowMs();
-    this.#unavailableSinceMs ??= nowMs;
-    if (nowMs - this.#unavailableSinceMs < UNAVAILABLE_FAILOVER_MS) return;
-    this.#unavailableSinceMs = null;
+    this.#leavesNodeAtMs ??= nowMs + UNAVAILABLE_FAILOVER_MS + this.forwardingMs();
+    if (nowMs < this.#leavesNodeAtMs) return;
+    this.#leavesNodeAtMs = null;
     // Deferred until this frame has been read to its end, because leaving the node resends every pending request.
     this.parts.clock.defer(() => this.parts.nodeUseless(body.message));
   }
