@@ -48,7 +48,7 @@ export function executeQueueLeave(
       : (queues.find(command) ?? (command.onlyIfWaiting ? null : defaultCallerEntry(context, command)));
   if (entry === null) return { type: 'queueLeft', revision: keySpace.revision, left: false, fencingToken: null };
   // A timed hold outlives the lease that this command names, and anyone may name a lease that has ended.
-  if ((command.onlyIfWaiting && entry.holding) || (entry.request !== null && holdIdOf(entry) !== null)) {
+  if ((command.onlyIfWaiting && entry.holding) || holdIdOf(entry) !== null) {
     const fencingToken = entry.record.createRevision;
     return { type: 'queueLeft', revision: keySpace.revision, left: false, fencingToken };
   }

@@ -35,7 +35,7 @@ export function entryIdOfKey(key: string, leaseId: LeaseId): QueueEntryId | null
   if (space === undefined) return null;
   const lastSlash = key.lastIndexOf('/');
   const name = key.slice(space.length + 1, lastSlash);
-  if (name === '' || lastSlash === space.length) return null;
+  if (name === '') return null;
   const spelled = key.slice(lastSlash + 1);
   return spelled === leaseId || spelled === unpadded(leaseId) ? { space, name, leaseId } : null;
 }
