@@ -142,6 +142,23 @@ export const SLOW_NETWORK_MUTANTS = [
     tests: [...SIMULATED, '--testNamePattern=restarted follower'],
   },
   {
+    id: 'large-write-moves-for-ever',
+    breaks: 'a client leaves each follower that is forwarding its large write',
+    file: 'apps/sdk/src/requests/forwarding-time.ts',
+    find: 'spareMs <= 0',
+    replace: 'true',
+    tests: [...SIMULATED, '--testNamePattern=every link is narrow'],
+  },
+  {
+    id: 'slow-expiry-forgotten',
+    breaks: 'a renewal is acknowledged while an expiry that has timed out can still apply',
+    file: 'libs/node-service/src/lessor/lessor.ts',
+    find: ' || unsettled.has(lease)',
+    replace: '',
+    tests: ['libs/node-service/src/lessor/lessor-races.test.ts'],
+    undoes: { release: '0.8.0', fix: 'a refused repeat does not settle an expiry with an unknown outcome' },
+  },
+  {
     id: 'slow-follower-unready',
     breaks: 'a follower whose store is slow refuses its clients',
     file: 'libs/node-service/src/cluster/follower-check.ts',

@@ -85,6 +85,17 @@ describe('an expiry', () => {
     expect(lives()).toBe(false);
   });
 
+  it('with an unknown outcome lets no renewal succeed, although its repeat was refused', async () => {
+    const { clock, log, lessor, lives } = leading(500);
+    log.failure = { error: OUTCOME_UNKNOWN, isApplied: false };
+    await clock.advance(500);
+    log.failure = { error: OVERLOADED, isApplied: false };
+    await clock.advance(50);
+    const responses = await lessor.renew([LEASE]);
+    log.apply(log.proposed.slice(0, 1));
+    expect([responses, lives()]).toEqual([['ending'], false]);
+  });
+
   it('waits for the one in flight', async () => {
     const { clock, slow, grant } = leading(500);
     grant(OTHER, 600);

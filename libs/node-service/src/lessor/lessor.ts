@@ -332,6 +332,7 @@ export class Lessor {
   private async expireBatch(run: Run, overdue: readonly CountedLease[]): Promise<void> {
     const nowMs = this.options.clock.nowMs();
     const ending: CountedLease[] = [];
+    const unsettled = new Set(overdue.filter(({ isEnding }) => isEnding));
     for (const lease of overdue) {
       if (run.leases.get(lease.leaseId) !== lease) continue;
       // An expiry with an unknown outcome is repeated, although a new TTL may have moved the deadline since.
@@ -347,8 +348,8 @@ export class Lessor {
       await this.options.propose(ending.map(({ leaseId }) => ({ type: 'leaseExpire', leaseId, lessorTerm: run.term })));
     } catch (error) {
       // If the outcome is unknown, the entry may still end the lease in this term, so no renewal may be acknowledged
-      // before that is settled.
-      for (const lease of ending) lease.isEnding = isUnknown(error);
+      // before that is settled. A repeat that is refused does not settle it.
+      for (const lease of ending) lease.isEnding = isUnknown(error) || unsettled.has(lease);
       run.overdue.push(...ending);
       throw error;
     }
