@@ -101,6 +101,21 @@ describe.each(SEEDS)('slow is not dead, seed %i', (seed) => {
     },
   );
 
+  it.each([0, 3_000])(
+    'leaves a cut-off follower for a short wait that follows a large write by %i ms',
+    async (gapMs) => {
+      const { cluster, world } = await started();
+      const followers = world.nodes.filter((node) => node !== cluster.leader);
+      const writer = await cluster.finish(cluster.connect(followers, 30_000));
+      await cluster.pass(3_000);
+      for (const node of world.nodes) cluster.block(followers[0] ?? expect.fail('no follower'), node);
+      const written = writer.kv.put('large', new Uint8Array(LARGE_BYTES));
+      await cluster.pass(gapMs);
+      const [lock] = await cluster.finish(Promise.all([writer.lock('free').acquire({ waitMs: 5_000 }), written]));
+      expect(lock.signal.aborted).toBe(false);
+    },
+  );
+
   it('sends a snapshot over a narrow link once', async () => {
     const { cluster, world, client, severity, keepsLock } = await started();
     const { leader } = cluster;

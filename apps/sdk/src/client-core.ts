@@ -231,7 +231,7 @@ export class ClientCore {
       clock,
       random,
       awaitsAnswers: () => this.requests.awaitsAnswers,
-      forwardingMs: () => this.requests.forwardingMs(),
+      startStay: (usualMs) => this.requests.startStay(usualMs),
       listener: {
         connected: (endpoint) => this.#connected(endpoint),
         disconnected: (endpoint, reason) => this.#disconnected(endpoint, reason),

@@ -1,6 +1,7 @@
 import type { RequestFrame, ResponseFrame, WatchFrame } from '@latchkey/contracts';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { ConnectionEnd, ConnectionListener, Connector } from '../ports/connector.js';
+import { afterStay, type Stay } from '../requests/forwarding-time.js';
 import type { EndpointFilter } from './cluster-identity.js';
 import { EndpointDialler } from './endpoint-dialler.js';
 import { LeaderSeeker } from './leader-seeker.js';
@@ -38,7 +39,7 @@ export type FailoverParts = {
   /** While it is true, a move to the leader is put off for a moment. */
   readonly awaitsAnswers?: () => boolean;
   /** Extends the stay with a node that has no leader. */
-  readonly forwardingMs?: () => number;
+  readonly startStay?: (usualMs: number) => Stay;
 };
 
 /** Takes over a connection that was replaced, and must close it. */
@@ -235,11 +236,12 @@ export class FailoverConnection {
   }
 
   #heardOfLeader(leaderId: string | null): void {
-    const { clock, random, endpoints, forwardingMs } = this.parts;
+    const { clock, random, endpoints, startStay } = this.parts;
     if (leaderId !== null) return this.#heardNothing();
     this.#isLeaderless = true;
-    if (endpoints.length === 1) return;
-    this.#leaderless ??= clock.setTimer(LEADERLESS_MS * (1 + random()) + (forwardingMs?.() ?? 0), () => {
+    if (endpoints.length === 1 || this.#leaderless !== null) return;
+    const usualMs = LEADERLESS_MS * (1 + random());
+    this.#leaderless = afterStay(clock, usualMs, startStay?.(usualMs), () => {
       this.#leaderless = null;
       this.failOver(LEADERLESS);
     });

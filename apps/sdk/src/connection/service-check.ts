@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../ports/clock.js';
+import { afterStay } from '../requests/forwarding-time.js';
 import type { RequestPipeline } from '../requests/request-pipeline.js';
 import type { Call } from '../requests/request-port.js';
 
@@ -19,7 +20,7 @@ type ServiceCheckParts = {
   readonly clock: Clock;
   readonly requests: Pick<
     RequestPipeline,
-    'submit' | 'awaitsAnswers' | 'forwardingMs' | 'servedCount' | 'requestTimeoutMs'
+    'submit' | 'awaitsAnswers' | 'startStay' | 'servedCount' | 'requestTimeoutMs'
   >;
   readonly endpointCount: number;
   readonly isNeeded: () => boolean;
@@ -64,7 +65,7 @@ export class ServiceCheck {
     const arrived = (): void => {
       // Deferred, because the response may be unread after the event loop was blocked.
       if (this.#call === call)
-        timer = clock.setTimer(patienceMs + requests.forwardingMs(), () => clock.defer(timedOut));
+        timer = afterStay(clock, patienceMs, requests.startStay(patienceMs), () => clock.defer(timedOut));
     };
     const ended = (): void => {
       timer?.cancel();

@@ -10,7 +10,7 @@ import { decideOnRefusal, unknownAfterRefusal } from './answer-decision.js';
 import { DelayedRetries } from './delayed-retries.js';
 import { DeadlineSweep } from './deadline-sweep.js';
 import { FollowUps } from './follow-ups.js';
-import { forwardingMs } from './forwarding-time.js';
+import { startStay, type Stay } from './forwarding-time.js';
 import { buildFrames } from './frame-builder.js';
 import { isOutsideWindow, mayUseReserve, needsLeader } from './operation-traits.js';
 import type { PendingRequest } from './pending-request.js';
@@ -40,7 +40,8 @@ export class RequestPipeline implements RequestPort {
   /** Successful responses that needed a leader. */
   servedCount = 0;
   readonly #pending = new UnansweredRequests();
-  readonly forwardingMs = (): number => forwardingMs(this.#pending, this.requestTimeoutMs);
+  readonly startStay = (usualMs: number): Stay =>
+    startStay(this.parts.clock, this.#pending, this.requestTimeoutMs, usualMs);
   /** The requests to send, in order of ids. */
   #outbox: PendingRequest[] = [];
   /** Whether a request in the outbox may be sent despite a full window. If not, the long remainder is not scanned. */
@@ -57,7 +58,7 @@ export class RequestPipeline implements RequestPort {
   #session: string | null = null;
   #connected = false;
   #flushDeferred = false;
-  #leavesNodeAtMs: number | null = null;
+  #stay: Stay | null = null;
   /** What new requests fail with. */
   #refusal: LatchkeyError | null = null;
   #closed = false;
@@ -98,7 +99,7 @@ export class RequestPipeline implements RequestPort {
 
   connected(): void {
     this.#connected = true;
-    this.#leavesNodeAtMs = null;
+    this.#stay = null;
     this.#retryDelayed();
   }
 
@@ -152,7 +153,7 @@ export class RequestPipeline implements RequestPort {
       if (ok === 1) {
         if (needsLeader(pending)) {
           this.servedCount += 1;
-          this.#leavesNodeAtMs = null;
+          this.#stay = null;
         }
         this.#delayed.succeeded();
         this.#pending.delete(pending);
@@ -295,10 +296,9 @@ export class RequestPipeline implements RequestPort {
   }
 
   #noteUnavailable(body: ErrorBody): void {
-    const nowMs = this.parts.clock.nowMs();
-    this.#leavesNodeAtMs ??= nowMs + UNAVAILABLE_FAILOVER_MS + this.forwardingMs();
-    if (nowMs < this.#leavesNodeAtMs) return;
-    this.#leavesNodeAtMs = null;
+    this.#stay ??= this.startStay(UNAVAILABLE_FAILOVER_MS);
+    if (this.#stay() > 0) return;
+    this.#stay = null;
     // Deferred until this frame has been read to its end, because leaving the node resends every pending request.
     this.parts.clock.defer(() => this.parts.nodeUseless(body.message));
   }
