@@ -104,8 +104,13 @@ export async function releaseSession(client: ClientBase): Promise<void> {
   const wire = wires.get(client);
   if (wire === undefined) return;
   wire.keepsSession = false;
+  await touchSession(client);
+}
+
+/** Runs a statement if the client keeps a session and is idle. Never rejects. */
+export async function touchSession(client: ClientBase): Promise<void> {
   // A broken connection has no session, and its next statement reports the cause.
-  if (wire.isParked) await client.query('SELECT').catch(() => undefined);
+  if (wires.get(client)?.isParked === true) await client.query('SELECT').catch(() => undefined);
 }
 
 /** Changes settings for all later transactions of the client. Use it instead of `SET`. A rollback may undo it. */

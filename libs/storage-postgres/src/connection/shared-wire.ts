@@ -12,8 +12,8 @@ const RUNS_ALONE = /^\s*VACUUM\b/;
 /** Such a transaction takes its locks before its snapshot, so no query may precede these statements. It only reads. */
 const FIXES_SNAPSHOT = /^\s*BEGIN\b[^;]*\bREPEATABLE READ READ ONLY\b(\s*;\s*(SET|LOCK)\b[^;]*)*/;
 const CANNOT_CONNECT_NOW = '57P03';
-/** An empty transaction has no snapshot and no lock, but keeps the session from the pool. */
-const PARK = ['BEGIN', "SET LOCAL idle_in_transaction_session_timeout = '60s'"];
+/** An empty transaction has no snapshot and no lock, but keeps the session from the pool. A frozen process loses it. */
+const PARK = ['BEGIN', "SET LOCAL idle_in_transaction_session_timeout = '15s'"];
 /** A match inside a literal only makes the session go back to the pool. */
 const BEGINS = /(^|;)\s*(BEGIN|START TRANSACTION)\b/;
 /** Captures what follows the first statement that ends a transaction. */
