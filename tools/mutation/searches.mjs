@@ -78,13 +78,15 @@ const VIOLATIONS = {
   hazards: {
     'unlinked-processes-fight': /neededTakeovers is broken/,
     'stranger-claims-without-clients': /neededTakeovers is broken/,
-    'claim-not-taken-back': /unnoticedTakeover is broken/,
     'stranger-displaces-a-pair': /harmlessTakeover is broken/,
     'unfit-process-is-ready': /harmlessTakeover is broken/,
     'unfit-process-wins-a-takeover': /harmlessTakeover is broken/,
     'unfit-owner-kept': /harmlessTakeover is broken/,
     'only-copy-replaced': /harmlessTakeover is broken/,
     'former-state-discarded': /harmlessTakeover is broken/,
+  },
+  hazardsOfOneProcess: {
+    'claim-not-taken-back': /unnoticedTakeover is broken/,
   },
   repeatedIncident: {
     'cut-off-owner-keeps-clients': /promptTakeover is broken/,

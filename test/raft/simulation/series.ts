@@ -36,6 +36,7 @@ export const SERIES = {
   overlappingIncidents: standbys(40, overlaps),
   repeatedIncident: standbys(340, repeatsOneIncident, hasNetwork, isDirect),
   hazards: standbys(340, isSingle, hasNetwork, hasHazards),
+  hazardsOfOneProcess: standbys(200, isSingle, lacksNetwork, hasHazards),
   noNetwork: standbys(100, isSingle, lacksNetwork),
   slowDatabase: standbys(200, isSingle, hasNetwork, hasSlowDatabase),
   pooled: standbys(240, isSingle, hasNetwork, isPooled),
