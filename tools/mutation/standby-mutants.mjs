@@ -103,8 +103,16 @@ export const STANDBY_MUTANTS = [
     id: 'slow-views-never-count',
     breaks: 'a dead owner is never replaced on a database that stays slow',
     file: 'libs/node-service/src/standby/heartbeat.ts',
-    find: 'this.lastDurationMs + BEAT_MS',
-    replace: 'BEAT_MS',
+    find: 'this.parts.onView(',
+    replace: '(durationMs > BEAT_MS ? () => this.parts.onView(view, null, 0) : this.parts.onView)(',
+  },
+  {
+    id: 'late-views-excuse-the-dead',
+    breaks: 'a dead owner is not replaced while the delay of the database varies',
+    ...WATCH,
+    find: ' || stillMs >= FORGET_MS',
+    replace: '',
+    tests: ['libs/node-service/src/standby/roster-watch.test.ts'],
   },
   {
     id: 'replaced-node-not-stopped',

@@ -7,6 +7,7 @@ import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { PooledApplication, stateOfSessions } from '../../support/pooled-application.js';
 import { Pooler } from '../../support/poolers.js';
 import { SlowProxy } from '../../support/slow-proxy.js';
+import { waitFor } from '../../support/wait-for.js';
 import { clientOf, PairProcess } from './pair.js';
 
 const SPELL_MS = 25_000;
@@ -69,3 +70,25 @@ it.for([
   // This needs every session of the pool at once.
   expect((await stateOfSessions(pooler.url, 15)).flat()).toEqual([]);
 });
+
+it(
+  'keeps locks in that queue if the successor is stopped too, and counts neither',
+  { tags: ['pgbouncer'] },
+  async () => {
+    await using pooler = await Pooler.pgbouncer((await createManagedDatabase()).url, { poolSize: 15 });
+    const all = [
+      await PairProcess.start(pooler.url),
+      await PairProcess.start(pooler.url),
+      await PairProcess.start(pooler.url),
+    ];
+    const { signal } = await (await clientOf(...all)).lock('held').acquire();
+    await using _application = new PooledApplication(pooler.url, 48, 1_000);
+    await sleep(TTL_MS);
+    const active = () => waitFor('a takeover', async () => all.find(({ isActive }) => isActive) ?? null, 6 * TTL_MS);
+    for (let stops = 0; stops < 2; stops += 1) await (await active()).program.stop();
+    const { url } = await active();
+    expect(await (await fetch(`${url}/v1/status`)).json()).toMatchObject({ standby: { toleratedProcessFailures: 0 } });
+    await sleep(TTL_MS);
+    expect(signal.reason).toBeUndefined();
+  },
+);

@@ -28,15 +28,15 @@ const delay = (minShare: number): Incident => ({
 });
 
 /** Locks may end, but the takeover must finish while the database is still slow. */
-const endWhile = (slowDown: (scene: Scene) => unknown, how: 'crash' | 'stop' = 'crash'): Incident => ({
+const endWhile = (slowDown: (scene: Scene) => unknown, how: 'crash' | 'power cut' | 'stop' = 'crash'): Incident => ({
   takeovers: 'one',
   mayFailClients: true,
   run: async (scene) => {
     const { context, platform, durationMs, demand } = scene;
     slowDown(scene);
     await context.world.sleep(durationMs);
-    if (how === 'crash') platform.active?.kill(true);
-    else await platform.active?.stop();
+    if (how === 'stop') await platform.active?.stop();
+    else platform.active?.kill(how === 'crash');
     demand(await platform.within(TAKEOVER_MS, () => platform.active?.serves === true), 'the takeover does not finish');
     context.database.loginStepMs = 0;
     context.database.slowness.untilMs = 0;
@@ -55,6 +55,10 @@ export const SLOW_DATABASE: Readonly<Record<string, Incident>> = {
   'varying delay': delay(0),
   'crash during a delay': endWhile(delayForGood),
   'stop during a delay': endWhile(delayForGood, 'stop'),
+  'power cut during a varying delay': endWhile(
+    ({ context }) => (context.database.slowness = { untilMs: Infinity, minMs: 0, maxMs: Math.max(...DELAYS_MS) }),
+    'power cut',
+  ),
   'crash with slow logins': endWhile(
     ({ context }) => (context.database.loginStepMs = context.random.pick(LOGIN_STEPS_MS)),
   ),

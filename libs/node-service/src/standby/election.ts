@@ -77,7 +77,7 @@ export class Election implements Standbys {
         if (!this.isStopping) this.followNode();
         return parts.roster.beat(this.entry(), this.logins.areWanted);
       },
-      onView: (view, pausedMs) => this.decide(view, pausedMs),
+      onView: (view, pausedMs, waitedMs) => this.decide(view, pausedMs, waitedMs),
       onError: (error) => this.rosterFailed(error),
       onCutOff: () => this.updateRoute(),
       isUrgent: () => this.watch.isOwnerOverdue,
@@ -118,7 +118,7 @@ export class Election implements Standbys {
   /** Call when the target of the link announces its leave. */
   ownerLeaves(): void {
     if (!this.isLinked || this.hasClaim || this.isStopping) return;
-    this.watch.leavingOwner = this.watch.view.owner;
+    this.watch.leaving.add(this.watch.view.owner);
     this.standBy(0);
   }
 
@@ -130,6 +130,8 @@ export class Election implements Standbys {
       .filter((listed) => listed.contact.publicKey !== own.contact.publicKey && !watch.isObsolete(listed))
       .map((listed): KnownProcess => ({
         ...listed,
+        // On a slow database, it may exit before it can publish that.
+        state: watch.isLeaving(listed) ? 'stopping' : listed.state,
         liveness: isCurrent ? watch.liveness(listed) : 'silent',
         isSelf: false,
         wasSeenRunning: watch.wasSeenRunning(listed),
@@ -151,7 +153,7 @@ export class Election implements Standbys {
     const hasSuccessor = (): boolean =>
       this.processes().some(({ isSelf, state, liveness }) => !isSelf && state !== 'stopping' && liveness === 'live');
     this.isStopping = true;
-    if (this.state === 'active' && this.isDatabaseSlow && !this.hasOnlyCopy && hasSuccessor()) await this.linger();
+    if (this.hasClaim && this.isDatabaseSlow && !this.hasOnlyCopy && hasSuccessor()) await this.linger();
     this.updateRoute();
     this.dropFormer();
     let isNodeStopped = false;
@@ -216,11 +218,11 @@ export class Election implements Standbys {
     };
   }
 
-  private decide(view: RosterView, pausedMs: number | null): void {
+  private decide(view: RosterView, pausedMs: number | null, waitedMs: number): void {
     const { watch, candidacy } = this;
     if (this.trouble !== null) this.parts.logger.info('the database responds again');
     this.trouble = null;
-    watch.take(view, pausedMs);
+    watch.take(view, pausedMs, waitedMs);
     this.succession.sawOwner(view.owner, watch.owner);
     if (watch.owner?.state === 'active' && !this.succession.wasLastLoadedBy(this.former?.id ?? null)) this.dropFormer();
     if (this.vacancy === null) this.claimFailure = null;

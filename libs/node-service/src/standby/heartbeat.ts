@@ -12,8 +12,8 @@ import {
 export type HeartbeatParts = {
   readonly clock: Clock;
   readonly beat: () => Promise<RosterView>;
-  /** @param pausedMs see `RosterWatch.take` */
-  readonly onView: (view: RosterView, pausedMs: number | null) => void;
+  /** See `RosterWatch.take`. */
+  readonly onView: (view: RosterView, pausedMs: number | null, waitedMs: number) => void;
   readonly onError: (error: unknown) => void;
   readonly onCutOff: () => void;
   readonly isUrgent: () => boolean;
@@ -132,7 +132,11 @@ export class Heartbeat {
     this.cutOffTimer?.cancel();
     this.cutOffTimer = null;
     this.isCutOff = this.isPresumedDead = false;
-    this.parts.onView(view, isLate ? null : Math.min(BEAT_MS, startedAtMs - (this.endedAtMs ?? startedAtMs)));
+    this.parts.onView(
+      view,
+      isLate ? null : Math.min(BEAT_MS, startedAtMs - (this.endedAtMs ?? startedAtMs)),
+      durationMs,
+    );
   }
 
   private takePauseMs(): number {

@@ -60,6 +60,15 @@ it('forgets an absent process although the database is late again and again', ()
   expect(verdicts).toEqual([false, false, false, true]);
 });
 
+it.each(['1', null])('replaces an owner whose heartbeat stays %s through many late views, but not one', (heartbeat) => {
+  const watch = new RosterWatch();
+  const view = viewOf('loading', { heartbeat });
+  for (let count = 0; count < FORGET_MS / SILENCE_MS; count += 1) watch.take(view, null, 10 * FORGET_MS);
+  expect(watch.vacancy(true)).toBeNull();
+  watch.take(view, null, SILENCE_MS);
+  expect(watch.vacancy(true)).not.toBeNull();
+});
+
 it('replaces a pooled owner after one missed heartbeat if its link has ended, unless the database is slow', () => {
   const watch = new RosterWatch();
   const view = viewOf('active', { isPooled: true });

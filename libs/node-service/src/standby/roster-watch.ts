@@ -5,7 +5,7 @@ import type { Liveness } from './standbys.js';
 type Pulse = {
   readonly heartbeat: string | null;
   readonly silentMs: number;
-  /** Unlike `silentMs`, it outlasts a late view, so that a database with frequent delays cannot keep the dead listed. */
+  /** Unlike `silentMs`, it outlasts a late view and includes the waits for views, so that delays cannot keep the dead in place. */
   readonly stillMs: number;
   readonly hasAdvanced: boolean;
   /** The database was slow or away since the last advance, which may explain a missing session. */
@@ -16,12 +16,12 @@ type Pulse = {
 
 /**
  * Judges heartbeats from successive views. Silence is counted only in the pauses between prompt responses, so a slow
- * database, or a pause of this process, is never held against another.
+ * database, or a pause of this process, is not held against another. Only after `FORGET_MS` do slow responses count too.
  */
 export class RosterWatch {
   view: RosterView = { owner: null, unlistedHeartbeat: null, processes: [] };
-  /** An owner whose link has said what its entry is about to. */
-  leavingOwner: string | null = null;
+  /** The owners that have announced their leave on a link, which is quicker than their entries. */
+  readonly leaving: Set<string | null> = new Set();
   private pulses = new Map<string, Pulse>();
   /** The last owner that fell silent before its link ended, which may therefore have only timed out. */
   private stalledOwner: string | null = null;
@@ -33,15 +33,21 @@ export class RosterWatch {
     private readonly ownAddresses: readonly string[] = [],
   ) {}
 
-  /** @param pausedMs the pause before this view; null if the view was late, or the one before it failed */
-  take(view: RosterView, pausedMs: number | null): void {
+  /**
+   * @param pausedMs the pause before this view; null if the view was late, or the one before it failed
+   * @param waitedMs how long the view took
+   */
+  take(view: RosterView, pausedMs: number | null, waitedMs: number = 0): void {
     if (this.ownerAtStart === undefined) this.ownerAtStart = view.owner;
     // A process publishes its state before it beats. The silence of a long load must not count against it once it is active.
     const heartbeats = new Map(
       view.processes.map(({ id, state, heartbeat }) => [id, heartbeat && `${state} ${heartbeat}`]),
     );
     if (view.owner !== null && !heartbeats.has(view.owner)) heartbeats.set(view.owner, view.unlistedHeartbeat);
-    this.pulses = new Map([...heartbeats].map(([id, beat]) => [id, nextPulse(this.pulses.get(id), beat, pausedMs)]));
+    this.pulses = new Map(
+      [...heartbeats].map(([id, beat]) => [id, nextPulse(this.pulses.get(id), beat, pausedMs, waitedMs)]),
+    );
+    for (const id of this.leaving) if (!heartbeats.has(id ?? '')) this.leaving.delete(id);
     this.view = view;
   }
 
@@ -72,11 +78,11 @@ export class RosterWatch {
       return pulse.silentMs >= limitMs ? 'the process without standbys has stopped writing' : null;
     }
     if (owner.state === 'stopping') return `${owner.name} has stopped`;
-    if (owner.isLeaving === true || owner.id === this.leavingOwner) return `${owner.name} is about to stop`;
+    if (this.isLeaving(owner)) return `${owner.name} is about to stop`;
     if (owner.heartbeat === null && this.successorOf(owner)?.state === 'standby')
       return `${owner.name} has given up its claim`;
     // On a slow database, a healthy owner may have timed out and be reconnecting.
-    const mayReturn = pulse.isExcused || isDatabaseSlow;
+    const mayReturn = (pulse.isExcused || isDatabaseSlow) && pulse.stillMs < FORGET_MS;
     if (owner.heartbeat === null)
       return mayReturn && pulse.silentMs < SILENCE_MS ? null : `the database session of ${owner.name} has ended`;
     if (!hasLostLink && pulse.silentMs >= SILENCE_MS) this.stalledOwner = owner.id;
@@ -108,6 +114,10 @@ export class RosterWatch {
     return silentMs >= (stillMs >= 2 * FORGET_MS ? SILENCE_MS : FORGET_MS);
   }
 
+  isLeaving({ id, isLeaving }: ListedProcess): boolean {
+    return isLeaving === true || this.leaving.has(id);
+  }
+
   wasSeenRunning({ id }: ListedProcess): boolean {
     return this.pulses.get(id)?.hasAdvanced === true;
   }
@@ -128,17 +138,24 @@ export class RosterWatch {
 
   private isSilent({ id, state }: ListedProcess): boolean {
     const limitMs = state === 'loading' ? LOADING_SILENCE_MS : SILENCE_MS;
-    return (this.pulses.get(id)?.silentMs ?? 0) >= limitMs;
+    const { silentMs = 0, stillMs = 0 } = this.pulses.get(id) ?? {};
+    return silentMs >= limitMs || stillMs >= FORGET_MS;
   }
 }
 
-function nextPulse(before: Pulse | undefined, heartbeat: string | null, pausedMs: number | null): Pulse {
+function nextPulse(
+  before: Pulse | undefined,
+  heartbeat: string | null,
+  pausedMs: number | null,
+  waitedMs: number,
+): Pulse {
   const isLate = pausedMs === null;
   if (before === undefined) return { heartbeat, silentMs: 0, stillMs: 0, hasAdvanced: false, isExcused: isLate };
   if (heartbeat !== null && heartbeat !== before.heartbeat)
     return { heartbeat, silentMs: 0, stillMs: 0, hasAdvanced: true, isExcused: isLate };
   const silentMs = isLate ? 0 : before.silentMs + pausedMs;
   const wasPaused = before.wasPaused === true || (heartbeat !== null && silentMs >= SILENCE_MS);
-  const stillMs = before.stillMs + (pausedMs ?? 0);
+  // One long wait may be a stall that has held up everyone.
+  const stillMs = before.stillMs + (pausedMs ?? 0) + Math.min(waitedMs, SILENCE_MS);
   return { ...before, heartbeat, silentMs, stillMs, isExcused: isLate || before.isExcused, wasPaused };
 }

@@ -21,8 +21,8 @@ const KEY_RANGE = 2 ** 31;
 /** A link that drops bytes in silence must be replaced while leases last. A slow database is doubted later. */
 const MIN_PATIENCE_MS = 2_000;
 const PATIENCE_FACTOR = 4;
-/** A pooler has a queue if one of the last few statements has waited this long. */
-const QUEUE = { minMs: 200, statementCount: 5 };
+/** A wait that shows a pooler's queue, and for how long. Quick responses on a kept session do not show its end. */
+const QUEUE = { minMs: 200, lastsMs: 15_000 };
 const POOLED_SETTINGS = { synchronous_commit: 'off', default_transaction_read_only: 'off' };
 
 /** Adds no row to emptied tables, where it would collide with the one that a restore is about to load. */
@@ -53,7 +53,7 @@ export class RosterSession {
   private readonly reader = new BeatReader();
   private published = '';
   private patienceMs = MIN_PATIENCE_MS;
-  private waitsMs: readonly number[] = [];
+  private queuedAtMs = -Infinity;
   private lastResponse: Promise<unknown> | undefined;
   private beacon: LockBeacon | null = null;
   private isEnded = false;
@@ -73,7 +73,7 @@ export class RosterSession {
   }
 
   get isQueued(): boolean {
-    return this.isPooled && Math.max(...this.waitsMs) - this.connection.link.loginMs >= QUEUE.minMs;
+    return this.isPooled && performance.now() - this.queuedAtMs < QUEUE.lastsMs;
   }
 
   /** Goes on with a new connection to the same server, because the present one may be in the queue already. Never rejects. */
@@ -217,7 +217,7 @@ export class RosterSession {
     // Only the beacon's statements never wait for the pool, so they say nothing of its speed.
     if (connection !== this.connection) return rows;
     this.patienceMs = Math.max(MIN_PATIENCE_MS, PATIENCE_FACTOR * durationMs);
-    this.waitsMs = [...this.waitsMs, waitedMs()].slice(-QUEUE.statementCount);
+    if (waitedMs() - connection.link.loginMs >= QUEUE.minMs) this.queuedAtMs = performance.now();
     return rows;
   }
 }
