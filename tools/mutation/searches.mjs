@@ -76,7 +76,6 @@ const VIOLATIONS = {
     'sole-voter-renews-unconfirmed': /leaseLifetime is broken/,
   },
   hazards: {
-    'unlinked-processes-fight': /neededTakeovers is broken/,
     'stranger-claims-without-clients': /neededTakeovers is broken/,
     'stranger-displaces-a-pair': /harmlessTakeover is broken/,
     'unfit-process-is-ready': /harmlessTakeover is broken/,
@@ -86,6 +85,7 @@ const VIOLATIONS = {
     'former-state-discarded': /harmlessTakeover is broken/,
   },
   hazardsOfOneProcess: {
+    'unlinked-processes-fight': /neededTakeovers is broken/,
     'claim-not-taken-back': /unnoticedTakeover is broken/,
   },
   repeatedIncident: {
