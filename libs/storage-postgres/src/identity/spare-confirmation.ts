@@ -7,6 +7,9 @@ import { StoreConnection } from '../connection/store-connection.js';
 import { copySession } from '../copies/copy-session.js';
 import { IDENTITY_TABLE } from '../schema-names.js';
 
+/** A process may freeze while several checks wait in a pooler's queue. Each then takes a session that its successor needs. */
+const MAX_IDLE_MS = 5_000;
+
 type Store = { readonly url: string; readonly nodeId: string; readonly copies?: CopyWatch };
 
 /**
@@ -26,7 +29,7 @@ export async function commitsAsOwner(
   const onLink = (link: DatabaseLink): void =>
     signal.addEventListener('abort', () => hasPooledSession || link.destroy());
   try {
-    connection = await StoreConnection.open(url, sessionName(nodeId, 'claim'), undefined, { onLink, share });
+    connection = await StoreConnection.open(url, sessionName(nodeId, 'claim'), MAX_IDLE_MS, { onLink, share });
     const { client, link } = connection;
     // A stale replica may still name an owner that was replaced on the old primary.
     if (share === undefined && (await copies?.isOriginal(copySession(client))) === false) return null;
