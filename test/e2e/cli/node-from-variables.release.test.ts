@@ -13,7 +13,15 @@ const ANY_PORTS = { LATCHKEY_CLIENT_PORT: '0', LATCHKEY_PEER_PORT: '0' };
 /** Runs a shell script in which `$0` is the CLI, with one empty folder for everything that a program might write. */
 async function startNode(script: string, variables: Variables = {}) {
   const cwd = scratchDirectory();
-  const env = { ...process.env, ...ANY_PORTS, HOME: cwd, TMPDIR: cwd, ...variables };
+  // From Node 22 on it keeps compiled code, which is not data.
+  const env = {
+    ...process.env,
+    ...ANY_PORTS,
+    HOME: cwd,
+    TMPDIR: cwd,
+    XDG_CACHE_HOME: scratchDirectory(),
+    ...variables,
+  };
   const node = new Program('bash', ['-c', script, CLI_ENTRY], { cwd, env });
   onTestFinished(async () => void (await node.stop('SIGKILL')));
   const [, url = ''] = await node.printed(/"url":"([^"]+)".*"started"/);

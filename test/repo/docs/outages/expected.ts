@@ -126,7 +126,13 @@ export const EXPECTED: Readonly<Record<string, Effect>> = {
   'README.md service': all(leads('scheduler'), follows(MAX, { shown: (max) => `the limit is now ${max}` })),
   'docs/README.md service': all(runsJob('invoices'), follows(MAX, { shown: (max) => `the limit is now ${max}` })),
   'docs/guide/cron.md report': runsJob('report'),
-  'docs/guide/cron.md retry': runsJob('export'),
+  // Its first attempts fail, and a run on request is not retried.
+  'docs/guide/cron.md retry': {
+    works: ({ output }) => {
+      const { length } = output();
+      return expect.poll(() => output().slice(length), POLL).toContain('exported at attempt 3');
+    },
+  },
   'docs/guide/cron.md nest': runsJob('reminders'),
   'docs/guide/long-jobs.md replica': runsJob('invoices'),
   'docs/guide/long-jobs.md nest': { ...runsJob('statements'), blocks: alone },
