@@ -36,13 +36,21 @@ const terms = (): Promise<number[]> => Promise.all(NODES.map(async (name) => (aw
 const allReady = (): Promise<unknown> => Promise.all(NODES.map((name) => site.ready(name, origin(name))));
 const databaseUrl = (name: string): string => `postgres://postgres@db.test:6432/${name}?sslmode=disable`;
 
-/** 48 clients with queries of 1 s make each statement wait for 2.2 s in a pool of 15. */
+/**
+ * Queries of 1 s. The first one in each of the pool's 15 sessions is shorter, so that they end at even intervals.
+ * Queries that end together would make some statements wait for 3 s, which is more than a quarter of the TTL.
+ */
+const QUERIES = String.raw`\set seconds CASE WHEN :is_first = 1 AND :client_id < 15 THEN (:client_id + 1) / 15.0 ELSE 1 END
+\set is_first 0
+SELECT pg_sleep(:seconds)`;
+
+/** 48 clients make each statement wait for 2.2 s. */
 function fillPools(): void {
-  writeFileSync(file('query.sql'), 'SELECT pg_sleep(0.9 + random() * 0.2)');
+  writeFileSync(file('query.sql'), QUERIES);
   for (const name of NODES) {
     const load = network
       .host('db')
-      .start(['pgbench', '-n', '-c48', '-T600', '-f', file('query.sql'), databaseUrl(name)]);
+      .start(['pgbench', '-n', '-c48', '-T600', '-Dis_first=1', '-f', file('query.sql'), databaseUrl(name)]);
     onTestFinished(() => {
       load.assertRuns();
       return stopOnHost(load);
