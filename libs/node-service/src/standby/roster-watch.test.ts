@@ -69,6 +69,23 @@ it.each(['1', null])('replaces an owner whose heartbeat stays %s through many la
   expect(watch.vacancy(true)).not.toBeNull();
 });
 
+it.for([
+  { keepsWriting: false, vacancy: 'the process without standbys has stopped writing' },
+  { keepsWriting: true, vacancy: null },
+])('judges an owner without standbys through many late views: %o', ({ keepsWriting, vacancy }) => {
+  const watch = new RosterWatch();
+  watch.take(viewOf('active'), 0);
+  let writeCount = 0;
+  const takeLateView = () => {
+    if (keepsWriting) writeCount += 1;
+    watch.take({ owner: 'unlisted', unlistedHeartbeat: String(writeCount), processes: [] }, null, 10 * FORGET_MS);
+  };
+  for (let count = 0; count < FORGET_MS / SILENCE_MS; count += 1) takeLateView();
+  expect(watch.vacancy(true)).toBeNull();
+  takeLateView();
+  expect(watch.vacancy(true)).toBe(vacancy);
+});
+
 it('replaces a pooled owner after one missed heartbeat if its link has ended, unless the database is slow', () => {
   const watch = new RosterWatch();
   const view = viewOf('active', { isPooled: true });

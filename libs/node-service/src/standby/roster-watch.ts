@@ -75,7 +75,7 @@ export class RosterWatch {
       // Between processes with and without standbys, the one that started later wins.
       if (this.view.owner === this.ownerAtStart) return 'the store was last used without standbys';
       const limitMs = pulse.hasAdvanced && !pulse.isExcused ? SILENCE_MS : LOADING_SILENCE_MS;
-      return pulse.silentMs >= limitMs ? 'the process without standbys has stopped writing' : null;
+      return isSilentFor(pulse, limitMs) ? 'the process without standbys has stopped writing' : null;
     }
     if (owner.state === 'stopping') return `${owner.name} has stopped`;
     if (this.isLeaving(owner)) return `${owner.name} is about to stop`;
@@ -138,9 +138,13 @@ export class RosterWatch {
 
   private isSilent({ id, state }: ListedProcess): boolean {
     const limitMs = state === 'loading' ? LOADING_SILENCE_MS : SILENCE_MS;
-    const { silentMs = 0, stillMs = 0 } = this.pulses.get(id) ?? {};
-    return silentMs >= limitMs || stillMs >= FORGET_MS;
+    const pulse = this.pulses.get(id);
+    return pulse !== undefined && isSilentFor(pulse, limitMs);
   }
+}
+
+function isSilentFor({ silentMs, stillMs }: Pulse, limitMs: number): boolean {
+  return silentMs >= limitMs || stillMs >= FORGET_MS;
 }
 
 function nextPulse(
