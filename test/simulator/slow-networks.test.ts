@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { endpointOf } from './clients/client-network.js';
 import { Cluster } from './test-support/cluster.js';
 import { Random } from './world/random.js';
 
@@ -115,6 +116,25 @@ describe.each(SEEDS)('slow is not dead, seed %i', (seed) => {
       expect(lock.signal.aborted).toBe(false);
     },
   );
+
+  // Their deadlines do not show how urgent they are.
+  describe.each(['extend', 'release', 'acquire'] as const)('a call of %s() beside a large write', (name) => {
+    it('leaves a cut-off follower before a hold of the default TTL ends', async () => {
+      const { cluster, world } = await started();
+      const followers = world.nodes.filter((node) => node !== cluster.leader);
+      const writer = await cluster.finish(cluster.connect(followers, 30_000));
+      const hold = await cluster.finish(writer.timedLock('timed', { ttlMs: TTL_MS }).acquire());
+      await cluster.pass(TTL_MS / 3);
+      const { endpoint } = await cluster.finish(writer.status());
+      const follower = followers.find(({ id }) => endpointOf(id) === endpoint) ?? expect.fail('no follower');
+      for (const node of world.nodes) cluster.block(follower, node);
+      const endMs = world.nowMs + (TTL_MS * 2) / 3;
+      const written = writer.kv.put('large', new Uint8Array(LARGE_BYTES));
+      await cluster.finish<unknown>(name === 'acquire' ? writer.lock('free').acquire() : hold[name]());
+      expect(world.nowMs).toBeLessThan(endMs);
+      await cluster.finish(written);
+    });
+  });
 
   it('sends a snapshot over a narrow link once', async () => {
     const { cluster, world, client, severity, keepsLock } = await started();

@@ -1,3 +1,4 @@
+import type { ClientRequest } from '@latchkey/contracts';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { PendingRequest } from './pending-request.js';
 
@@ -6,23 +7,37 @@ const MS_PER_BYTE = 2 / 125;
 /** This part of a request's time-out is kept for passing over nodes that cannot serve. */
 const FAILOVER_MS = 10_000;
 const RECHECK_MS = 100;
+/** Their deadlines do not show what a delay costs: a hold can expire, a signal can abort, and others wait for the lock. */
+const LOCK_OPERATIONS: ReadonlySet<ClientRequest['op']> = new Set([
+  'acquire',
+  'cancel',
+  'release',
+  'holdRelease',
+  'forceRelease',
+  'leaseRetime',
+  'leaseRevoke',
+]);
 
 type Pending = { all(): readonly PendingRequest[] };
 
 /** Returns 0 if the node should be left now, and otherwise how long to wait before asking again. */
 export type Stay = () => number;
 
-/** Lasts `usualMs` and the forwarding time. The latter ends once any request, even a later one, is short of time. */
+/** Lasts `usualMs` and the forwarding time. The latter ends once any request, even a later one, is urgent. */
 export function startStay(clock: Clock, pending: Pending, requestTimeoutMs: number, usualMs: number): Stay {
   let checkAtMs = clock.nowMs() + usualMs;
   const endMs = checkAtMs + forwardingMs(pending, requestTimeoutMs);
   return () => {
     const nowMs = clock.nowMs();
     if (nowMs < checkAtMs) return checkAtMs - nowMs;
-    if (nowMs >= endMs || pending.all().some(({ deadlineMs }) => deadlineMs - nowMs < FAILOVER_MS)) return 0;
+    if (nowMs >= endMs || pending.all().some((each) => isUrgent(each, nowMs))) return 0;
     checkAtMs = Math.min(endMs, nowMs + RECHECK_MS);
     return checkAtMs - nowMs;
   };
+}
+
+function isUrgent({ deadlineMs, request }: PendingRequest, nowMs: number): boolean {
+  return deadlineMs - nowMs < FAILOVER_MS || LOCK_OPERATIONS.has(request.op);
 }
 
 export function afterStay(clock: Clock, usualMs: number, stay: Stay | undefined, leave: () => void): Timer {
