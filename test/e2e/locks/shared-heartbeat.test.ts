@@ -28,7 +28,11 @@ const PROGRAM = `
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${STALL_MS});
   readSync(0, Buffer.alloc(1));
   for (const lock of locks) lock.assertHeld();
-  const isHeld = (await reader.lock('job').tryAcquire()) === null;
+  // The reader joins the thread before that hears of the stall's end, and must not be blamed for the stall.
+  const attempt = reader.lock('job').tryAcquire();
+  for (let turn = 0; turn < 100; turn += 1) await null;
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+  const isHeld = (await attempt) === null;
   await reader.kv.put('key', 'after');
   const isWatching = !(await watch[Symbol.asyncIterator]().next()).done;
   const threadsOfHolders = threads;

@@ -41,6 +41,8 @@ type Client = {
   readonly renewer: LeaseRenewer;
   readonly sentAt: Map<string, BigInt64Array>;
   readonly stalls: StallGuard;
+  /** The part of the current stall that had passed when the client joined, and so is not held against it. */
+  missedStallMs: number;
 };
 
 /** Clients share only the thread: each has its own connection and credentials. */
@@ -80,7 +82,7 @@ function open(clientId: number, { endpoints, clientName, credentials }: Heartbea
       }
     },
   });
-  clients.set(clientId, { renewer, sentAt, stalls });
+  clients.set(clientId, { renewer, sentAt, stalls, missedStallMs: stalledMs ?? 0 });
   renewer.start();
   lookUpAhead(endpoints);
 }
@@ -99,14 +101,18 @@ function checkMainThread(): void {
     return parentPort?.postMessage('ping' satisfies FromHeartbeatWorker);
   }
   stalledMs += PING_INTERVAL_MS;
-  for (const { stalls } of clients.values()) stalls.stalled(stalledMs, Date.now());
+  for (const { stalls, missedStallMs } of clients.values()) stalls.stalled(stalledMs - missedStallMs, Date.now());
 }
 
 function handle(message: ToHeartbeatWorker): void {
   if (message === 'pong') {
     stalledMs = null;
     printed.clear();
-    return clients.forEach(({ stalls }) => stalls.resumed());
+    for (const client of clients.values()) {
+      client.missedStallMs = 0;
+      client.stalls.resumed();
+    }
+    return;
   }
   if (message.type === 'open') {
     adoptAddresses(message.addresses);
