@@ -13,7 +13,7 @@ export const CLAIM_MUTANTS = [
     ...READS,
     find: "round.claim !== 'confirmed' && isQuorumByItself(state)",
     replace: 'false',
-    undoes: { release: '0.6.0', fix: 'a sole voter confirms its claim before it reads or renews' },
+    undoes: { release: '0.6.0', fix: 'went on serving reads and renewing leases' },
   },
   {
     id: 'sole-voter-renews-unconfirmed',
@@ -23,7 +23,7 @@ export const CLAIM_MUTANTS = [
     replace:
       "return this.status().role === 'leader' && this.status().progress.length === 0 ? Promise.resolve() : confirmLeadership(",
     tests: CHECKS.tests,
-    undoes: { release: '0.6.0', fix: 'a sole voter confirms its claim before it reads or renews' },
+    undoes: { release: '0.6.0', fix: 'went on serving reads and renewing leases' },
   },
   {
     id: 'learner-replaces-the-store',

@@ -12,9 +12,9 @@ const SIGNS = { file: 'libs/replica/src/copies/signs.ts', tests };
 const NOTICED = { release: '0.6.0', fix: 'Processes on one Postgres notice a copy of the database.' };
 const REPEATED = {
   release: '0.7.0',
-  fix: 'A copy that keeps its system identifier and timeline issued fencing tokens again.',
+  fix: 'a disk snapshot or a restore on Neon issued fencing tokens again',
 };
-const FALLING = { release: '0.8.0', fix: 'Fencing tokens could fall or repeat after a restore.' };
+const FALLING = { release: '0.8.0', fix: 'Fencing tokens could fall or repeat' };
 
 /** Mistakes about a database that has been restarted, replaced or copied. */
 export const COPY_MUTANTS = [
@@ -206,7 +206,7 @@ export const COPY_MUTANTS = [
   {
     id: 'dead-process-holds-version',
     breaks: 'an upgrade after a crash compacts the history of all keys',
-    undoes: { release: '0.8.0', fix: 'An upgrade from a killed 0.6 process compacted the history of all keys.' },
+    undoes: { release: '0.8.0', fix: 'An upgrade from a killed 0.6 process' },
     ...WATCH,
     ...CASES,
     find: "'stopping' && heartbeat !== null",

@@ -116,6 +116,6 @@ export const EMBEDDED_STORE_MUTANTS = [
     find: 'if (id > this.committedId) this.committedId = id;',
     replace: '',
     tests: REPLACED_FILES,
-    undoes: { release: '0.3.0', fix: 'a node records that its store was replaced by an older copy' },
+    undoes: { release: '0.3.0', fix: 'whose store is replaced by an older copy records that' },
   },
 ];

@@ -35,7 +35,7 @@ export const FENCING_MUTANTS = [
     find: "state !== 'current' || ",
     replace: '',
     tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=own commit'],
-    undoes: { release: '0.8.0', fix: 'fencedWrite checks the token again' },
+    undoes: { release: '0.8.0', fix: 'could resolve after a stale write' },
   },
   {
     id: 'fence-trusts-outer-savepoints',
@@ -44,7 +44,7 @@ export const FENCING_MUTANTS = [
     find: ' || transaction.isInherited',
     replace: '',
     tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=after a rollback to a savepoint'],
-    undoes: { release: '0.8.0', fix: 'fencedWrite checks the token again' },
+    undoes: { release: '0.8.0', fix: 'could resolve after a stale write' },
   },
   {
     id: 'fence-ignores-rollback',
@@ -53,7 +53,7 @@ export const FENCING_MUTANTS = [
     find: "if (state === 'aborted') onRolledBack();",
     replace: '',
     tests: only('swallows an error'),
-    undoes: { release: '0.7.0', fix: 'fencedWrite reports no success after a swallowed error' },
+    undoes: { release: '0.7.0', fix: 'succeed after a swallowed SQL error' },
   },
   {
     id: 'fence-commits-after-error',
@@ -70,7 +70,7 @@ export const FENCING_MUTANTS = [
     find: 'await previous;',
     replace: '',
     tests: only('concurrent calls'),
-    undoes: { release: '0.7.0', fix: 'fencedWrite leaves the writes of other requests alone' },
+    undoes: { release: '0.7.0', fix: 'could commit or roll back other requests' },
   },
   {
     id: 'fence-loan-never-ends',
@@ -103,7 +103,7 @@ export const FENCING_MUTANTS = [
     find: 'if (first.canBeAsked) await checkInPool(pool, fence);',
     replace: '',
     tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=after the time limit'],
-    undoes: { release: '0.8.0', fix: 'fencedWrite checks the token again' },
+    undoes: { release: '0.8.0', fix: 'could resolve after a stale write' },
   },
   {
     id: 'fence-trusts-hidden-pool',
@@ -120,6 +120,6 @@ export const FENCING_MUTANTS = [
     find: "await runner.query('ROLLBACK');",
     replace: '',
     tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=leaves no failed transaction'],
-    undoes: { release: '0.8.0', fix: "fencedWrite returns no connection to TypeORM's pool in a failed transaction" },
+    undoes: { release: '0.8.0', fix: 'in a failed transaction' },
   },
 ];

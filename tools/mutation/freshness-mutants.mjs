@@ -9,7 +9,7 @@ export const FRESHNESS_MUTANTS = [
     find: 'nowMs - this.#ranAtMs >= PAUSE_MS',
     replace: 'false',
     tests: ['test/e2e/live/freshness.test.ts', '--testNamePattern=staleMs covers'],
-    undoes: { release: '0.8.0', fix: 'staleMs counts from the last confirmation' },
+    undoes: { release: '0.8.0', fix: 'gave an old value with a `staleMs` near 0' },
   },
   {
     id: 'freshness-suspend-uncounted',
@@ -18,7 +18,7 @@ export const FRESHNESS_MUTANTS = [
     find: 'monotonicMs + this.#suspendedMs',
     replace: 'monotonicMs',
     tests: ['test/e2e/live/freshness.test.ts', '--testNamePattern=staleMs covers'],
-    undoes: { release: '0.8.0', fix: 'staleMs counts from the last confirmation' },
+    undoes: { release: '0.8.0', fix: 'gave an old value with a `staleMs` near 0' },
   },
   {
     id: 'freshness-from-response',
@@ -27,7 +27,7 @@ export const FRESHNESS_MUTANTS = [
     find: 'reading.then(() => askedAtMs)',
     replace: 'reading.then(() => this.nowMs())',
     tests: ['test/e2e/live/freshness.test.ts', '--testNamePattern=waited in a buffer'],
-    undoes: { release: '0.8.0', fix: 'staleMs counts from the last confirmation' },
+    undoes: { release: '0.8.0', fix: 'gave an old value with a `staleMs` near 0' },
   },
   {
     id: 'freshness-never-expires',

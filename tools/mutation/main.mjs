@@ -15,7 +15,7 @@ const LABELS = { failed: 'killed ', passed: 'ALIVE  ', unclear: 'UNCLEAR' };
 const USAGE = `usage: npm run mutate -- [options]
 
   --only ID        this mutant; may be repeated
-  --fixes          the mutants that undo a safety fix of the changelog
+  --fixes          the mutants that undo a safety fix, or another grave fix
   --searches       the mutants that the simulator's invariants must kill, by simulation alone
   --sample COUNT   so many, chosen by --sample-seed N
   --no-simulation  by tests alone

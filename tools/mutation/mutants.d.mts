@@ -11,7 +11,10 @@ export type Mutant = {
   readonly tests?: readonly string[];
   /** The built program through which its tests reach the file. Absent: they import the file. */
   readonly built?: 'server' | 'cli' | 'sdk';
-  /** The safety fix of the changelog that it takes back. Its tests are then files of the gate. */
+  /**
+   * The fix that it takes back. Its tests are then files of the gate. Each of the changelog's "Safety fixes" needs a
+   * mutant whose `fix` quotes some of its words.
+   */
   readonly undoes?: { readonly release: string; readonly fix: string };
   readonly find: string;
   readonly replace: string;

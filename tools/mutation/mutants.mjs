@@ -95,7 +95,7 @@ export const MUTANTS = [
     find: 'identity.markLost(loss.reason).then(',
     replace: 'Promise.resolve().then(',
     tests: ['libs/replica/src/cluster-rollback.test.ts', '--testNamePattern=when a reload shows it'],
-    undoes: { release: '0.3.0', fix: 'a node records that its store was replaced by an older copy' },
+    undoes: { release: '0.3.0', fix: 'whose store is replaced by an older copy records that' },
   },
   {
     id: 'vote-for-an-older-last-term',
@@ -402,7 +402,7 @@ export const MUTANTS = [
     tests: ['libs/replica/src/cluster-identity-snapshot.system.test.ts'],
     find: ' && mayFollow(claim, known.record)',
     replace: '',
-    undoes: { release: '0.6.0', fix: 'a node that has installed a snapshot refuses a voter that was rolled back' },
+    undoes: { release: '0.6.0', fix: 'could admit a voter whose store was rolled back' },
   },
   {
     id: 'snapshot-forgotten-by-a-restart',
@@ -999,7 +999,7 @@ export const MUTANTS = [
     tests: ['libs/node-service/src/lessor/lease-client.test.ts'],
     find: "answer !== 'ending' &&",
     replace: "answer === 'gone' &&",
-    undoes: { release: '0.2.0', fix: 'a node renews no lease whose revocation it has acknowledged' },
+    undoes: { release: '0.2.0', fix: 'no longer renews a lease whose revocation it has acknowledged' },
   },
   {
     id: 'members-told-only-with-a-leader',
@@ -1224,7 +1224,7 @@ export const MUTANTS = [
     replace: 'false &&',
     tests: ['test/e2e/auth/instances-trust.test.ts', '--testNamePattern=survives the rotation'],
     built: 'server',
-    undoes: { release: '0.4.0', fix: 'a roll-out follows the permissions of its author and its instances' },
+    undoes: { release: '0.4.0', fix: 'A roll-out aborts when its author may no longer write' },
   },
   // ── Recovery times and shutdown ───────────────────────────────────────────────────────────────────────────────────
   {

@@ -29,7 +29,7 @@ export const POOLER_MUTANTS = [
     find: '${hasPid} AND ${hasLoginMark}',
     replace: 'true',
     tests: ON_WIRE,
-    undoes: { release: '0.7.0', fix: "a node leaves no settings on a pooler's sessions" },
+    undoes: { release: '0.7.0', fix: 'a node could leave `synchronous_commit = off`' },
   },
   {
     id: 'matching-pid-taken-for-proof',
@@ -41,7 +41,7 @@ export const POOLER_MUTANTS = [
       'libs/storage-postgres/src/connection/store-connection.system.test.ts',
       '--testNamePattern=whose process id',
     ],
-    undoes: { release: '0.8.0', fix: 'a pooler whose process id matches is not taken for a direct connection' },
+    undoes: { release: '0.8.0', fix: 'A pooler could be taken for a direct connection' },
   },
   {
     id: 'setting-outlasts-its-transaction',
@@ -50,7 +50,7 @@ export const POOLER_MUTANTS = [
     find: '`SET LOCAL ${name}',
     replace: '`SET ${name}',
     tests: ON_WIRE,
-    undoes: { release: '0.7.0', fix: "a node leaves no settings on a pooler's sessions" },
+    undoes: { release: '0.7.0', fix: 'a node could leave `synchronous_commit = off`' },
   },
   {
     id: 'application-settings-inherited',

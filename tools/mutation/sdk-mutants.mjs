@@ -83,7 +83,7 @@ export const SDK_MUTANTS = [
     find: ' - suspendedMs - ',
     replace: ' - ',
     tests: ['apps/sdk/src/session/suspend-detector.test.ts', '--testNamePattern=fails assertHeld at once'],
-    undoes: { release: '0.2.0', fix: 'assertHeld() accounts for a suspend' },
+    undoes: { release: '0.2.0', fix: 'accounts for a system suspend' },
   },
   {
     id: 'sdk-deadline-timer-set-once',

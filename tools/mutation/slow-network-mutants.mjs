@@ -156,7 +156,7 @@ export const SLOW_NETWORK_MUTANTS = [
     find: ' || unsettled.has(lease)',
     replace: '',
     tests: ['libs/node-service/src/lessor/lessor-races.test.ts'],
-    undoes: { release: '0.8.0', fix: 'a refused repeat does not settle an expiry with an unknown outcome' },
+    undoes: { release: '0.8.0', fix: 'end the lease by an earlier expiry' },
   },
   {
     id: 'slow-follower-unready',

@@ -32,7 +32,7 @@ export const TAKEOVER_MUTANTS = [
     find: "owner?.damage === 'hasCopy'",
     replace: 'false',
     tests: ['test/raft/simulation/standbys.system.test.ts', '--testNamePattern=must not take over'],
-    undoes: { release: '0.7.0', fix: 'a pause or a takeover does not end the only good copy' },
+    undoes: { release: '0.7.0', fix: 'ended the only good copy of the data' },
   },
   {
     id: 'former-state-discarded',
@@ -41,7 +41,7 @@ export const TAKEOVER_MUTANTS = [
     find: 'this.former = candidacy;',
     replace: 'void candidacy.node.stop();',
     tests: ['test/raft/simulation/standbys.system.test.ts', '--testNamePattern=must not take over'],
-    undoes: { release: '0.7.0', fix: 'a pause or a takeover does not end the only good copy' },
+    undoes: { release: '0.7.0', fix: 'ended the only good copy of the data' },
   },
   {
     id: 'stranger-claims-without-clients',

@@ -12,6 +12,17 @@ const LEAST_MUTANTS = 25;
 
 const pathsOf = ({ tests = [] }: Mutant): string[] => tests.filter((word) => !word.startsWith(PATTERN_FLAG));
 
+/** The items under each release's heading "Safety fixes". */
+function safetyFixes(): { release: string; text: string }[] {
+  const [, ...sections] = readFileSync(`${ROOT}CHANGELOG.md`, 'utf8').split(/^## /m);
+  return sections.flatMap((section) => {
+    const [release = ''] = section.split(/\s/);
+    const list = section.split(/^### /m).find((part) => part.startsWith('Safety fixes')) ?? '';
+    const [, ...items] = list.split(/^- /m);
+    return items.map((item) => ({ release, text: item.replaceAll(/\s+/g, ' ') }));
+  });
+}
+
 describe('mutants', () => {
   it('are many, and each has a name of its own', () => {
     const ids = MUTANTS.map(({ id }) => id);
@@ -30,6 +41,15 @@ describe('mutants', () => {
 
   it('exist for each search', () => {
     expect(SEARCHES.filter((search) => !MUTANTS.some(({ id }) => id === search.id))).toEqual([]);
+  });
+
+  it('exist for each safety fix of the changelog', () => {
+    const fixes = safetyFixes();
+    expect(fixes).not.toEqual([]);
+    const withoutMutant = fixes.filter(
+      ({ release, text }) => !MUTANTS.some(({ undoes }) => undoes?.release === release && text.includes(undoes.fix)),
+    );
+    expect(withoutMutant).toEqual([]);
   });
 
   it('that undo a safety fix name files of the gate, and a release of the changelog', () => {

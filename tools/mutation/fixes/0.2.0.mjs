@@ -8,7 +8,7 @@ export const FIXES_0_2 = [
     replace: '= { watch: () => undefined, close: () => undefined };',
     tests: ['test/e2e/cli/lock-command.test.ts', '--testNamePattern=terminal: false.*SIGKILL'],
     built: 'cli',
-    undoes: { release: '0.2.0', fix: 'a command under a lock is killed with its parent' },
+    undoes: { release: '0.2.0', fix: 'is killed if `latchkey` is' },
   },
   {
     id: 'lock-ends-before-children',
@@ -27,7 +27,7 @@ export const FIXES_0_2 = [
     find: 'previous !== null && previous !== historyId',
     replace: 'false',
     tests: ['test/e2e/cluster/history-change.test.ts', '--testNamePattern=noticed by its id'],
-    undoes: { release: '0.2.0', fix: 'watches reset or fail when the cluster is recreated' },
+    undoes: { release: '0.2.0', fix: 'reset or fail when the cluster is recreated' },
   },
   {
     id: 'stream-ignores-new-history',
@@ -36,7 +36,7 @@ export const FIXES_0_2 = [
     find: 'return { fromRevision: revision + 1, seen };',
     replace: 'return { fromRevision: revision + 1, seen: { revision: 0 } };',
     tests: ['test/e2e/cluster/history-change.test.ts', '--testNamePattern=resume from the old history'],
-    undoes: { release: '0.2.0', fix: 'watches reset or fail when the cluster is recreated' },
+    undoes: { release: '0.2.0', fix: 'reset or fail when the cluster is recreated' },
   },
   {
     id: 'http-rounds-numbers',
@@ -45,7 +45,7 @@ export const FIXES_0_2 = [
     find: 'INTEGER.test(token) ? String(Number(token)) === token : isExactNumber(token)',
     replace: 'true',
     tests: ['apps/server/src/transport/http/semantics.test.ts', '--testNamePattern=would be rounded'],
-    undoes: { release: '0.2.0', fix: 'values that JSON would change are refused' },
+    undoes: { release: '0.2.0', fix: 'refuse numbers that would be rounded' },
   },
   {
     id: 'cli-rounds-numbers',
@@ -54,7 +54,7 @@ export const FIXES_0_2 = [
     find: '!isExactNumber(literal)',
     replace: 'false',
     tests: ['apps/cli/src/commands/arguments/json-value.test.ts'],
-    undoes: { release: '0.2.0', fix: 'values that JSON would change are refused' },
+    undoes: { release: '0.2.0', fix: 'refuse numbers that would be rounded' },
   },
   {
     id: 'cli-takes-duplicate-keys',
@@ -63,7 +63,7 @@ export const FIXES_0_2 = [
     find: 'keys.at(-1)?.add(key);',
     replace: '',
     tests: ['apps/cli/src/commands/arguments/json-value.test.ts'],
-    undoes: { release: '0.2.0', fix: 'values that JSON would change are refused' },
+    undoes: { release: '0.2.0', fix: 'the CLI also refuses duplicate keys' },
   },
   {
     id: 'sdk-stores-changed-value',
@@ -91,6 +91,6 @@ export const FIXES_0_2 = [
     replace: '',
     tests: ['test/e2e/cli/lock-command.test.ts', '--testNamePattern=can open its terminal'],
     built: 'cli',
-    undoes: { release: '0.2.0', fix: 'a command under a lock keeps its terminal' },
+    undoes: { release: '0.2.0', fix: 'keeps its terminal' },
   },
 ];

@@ -7,7 +7,34 @@ export const FIXES_0_3 = [
     find: 'await this.findsRollback(wasRunning)',
     replace: 'false',
     tests: ['libs/replica/src/cluster-rollback.test.ts', '--testNamePattern=is marked when the node is stopped'],
-    undoes: { release: '0.3.0', fix: 'a node records that its store was replaced by an older copy' },
+    undoes: { release: '0.3.0', fix: 'whose store is replaced by an older copy records that' },
+  },
+  {
+    id: 'postgres-lost-entries-unnoticed',
+    breaks: 'a node on Postgres votes without entries that it has acknowledged',
+    file: 'libs/storage-postgres/src/identity/confirmed-state.ts',
+    find: 'Number(store.last_index) < lastIndex',
+    replace: 'false',
+    tests: ['libs/storage-postgres/src/identity/confirmed-state.system.test.ts', '--testNamePattern=2 entries'],
+    undoes: { release: '0.3.0', fix: 'whose store is replaced by an older copy records that' },
+  },
+  {
+    id: 'postgres-lost-vote-unnoticed',
+    breaks: 'a node on Postgres votes twice in a term',
+    file: 'libs/storage-postgres/src/identity/confirmed-state.ts',
+    find: 'Number(store.current_term) < term',
+    replace: 'false',
+    tests: ['libs/storage-postgres/src/identity/confirmed-state.system.test.ts', '--testNamePattern=term 2'],
+    undoes: { release: '0.3.0', fix: 'whose store is replaced by an older copy records that' },
+  },
+  {
+    id: 'postgres-older-claim-taken-for-a-takeover',
+    breaks: 'a process exits as fenced, and the next one votes from the older copy',
+    file: 'libs/storage-postgres/src/identity/confirmed-state.ts',
+    find: '> claim.epoch',
+    replace: '!== claim.epoch',
+    tests: ['libs/storage-postgres/src/identity/confirmed-state.system.test.ts', '--testNamePattern=predates'],
+    undoes: { release: '0.3.0', fix: 'whose store is replaced by an older copy records that' },
   },
   {
     id: 'needed-voter-serves-old-store',
@@ -16,7 +43,7 @@ export const FIXES_0_3 = [
     find: 'if (isRollback(cause)) {',
     replace: 'if (isRollback(cause) && !this.isNeededForQuorum()) {',
     tests: ['libs/replica/src/cluster-rollback.test.ts', '--testNamePattern=two voters'],
-    undoes: { release: '0.3.0', fix: 'a sole voter, or one of two, does not serve from a store that was rolled back' },
+    undoes: { release: '0.3.0', fix: 'no longer serves from a database that was rolled back' },
   },
   {
     id: 'rollback-deletes-leased-value',
@@ -25,7 +52,7 @@ export const FIXES_0_3 = [
     find: '!existedOnLease(reader, key, revision)',
     replace: 'true',
     tests: ['test/e2e/config/key-rollback.test.ts', '--testNamePattern=on a lease was compacted'],
-    undoes: { release: '0.3.0', fix: 'the rollback of a key does not delete a value that was on a lease' },
+    undoes: { release: '0.3.0', fix: 'restores a value that was on a lease' },
   },
   {
     id: 'lost-membership-change-succeeds',
@@ -34,7 +61,7 @@ export const FIXES_0_3 = [
     find: 'this.leadership.term > request.appended.term',
     replace: 'false',
     tests: ['libs/replica/src/membership-calls.test.ts', '--testNamePattern=one step deposes the leader'],
-    undoes: { release: '0.3.0', fix: 'a deposed leader reports no success for a lost membership change' },
+    undoes: { release: '0.3.0', fix: 'no longer reports success for a membership change' },
   },
   {
     id: 'lock-name-prefers-first-argument',
@@ -43,7 +70,7 @@ export const FIXES_0_3 = [
     find: 'const first = { index: 0, path: [name] };',
     replace: 'const first = { index: 0, path: [name] }; return first;',
     tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=prefers a destructured'],
-    undoes: { release: '0.3.0', fix: 'a lock name reads a destructured parameter' },
+    undoes: { release: '0.3.0', fix: 'in a lock name reads a destructured' },
   },
   {
     id: 'late-renewal-discarded',
@@ -52,7 +79,7 @@ export const FIXES_0_3 = [
     find: 'this.#awaitLateResponses(left, listenMs)',
     replace: 'left.close()',
     tests: ['apps/sdk/src/session/lease-renewer.test.ts', '--testNamePattern=keeps the lease with'],
-    undoes: { release: '0.3.0', fix: 'a slow renewal counts' },
+    undoes: { release: '0.3.0', fix: 'A lease renewal counts even if' },
   },
   {
     id: 'grant-reaches-parent-lock',
@@ -61,7 +88,7 @@ export const FIXES_0_3 = [
     find: 'reachesQueue(range, queue)',
     replace: 'false',
     tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=parent election'],
-    undoes: { release: '0.3.0', fix: 'a grant such as shard/1* does not reach the lock shard' },
+    undoes: { release: '0.3.0', fix: 'no longer reaches the lock or election' },
   },
   {
     id: 'refusal-before-permission',
@@ -73,7 +100,7 @@ export const FIXES_0_3 = [
       'test/contracts/permissions/names-and-options.test.ts',
       '--testNamePattern=denies a reader the forced release',
     ],
-    undoes: { release: '0.3.0', fix: 'a request without the permission gets 403' },
+    undoes: { release: '0.3.0', fix: 'return 403 without the permission' },
   },
   {
     id: 'recalled-response-shows-others',
@@ -82,7 +109,7 @@ export const FIXES_0_3 = [
     find: 'contains(range, key)',
     replace: 'true',
     tests: ['test/contracts/permissions/recalled-responses.test.ts', '--testNamePattern=did not ask for it'],
-    undoes: { release: '0.3.0', fix: 'a remembered response is repeated only to a request that asked for it' },
+    undoes: { release: '0.3.0', fix: 'response is repeated only to a request that asked for it' },
   },
   {
     id: 'lease-lists-all-keys',
@@ -103,7 +130,7 @@ export const FIXES_0_3 = [
       'libs/node-service/src/limits/connection-slots.test.ts',
       '--testNamePattern=when authentication is enabled',
     ],
-    undoes: { release: '0.3.0', fix: 'auth enable keeps its own connection' },
+    undoes: { release: '0.3.0', fix: 'over 1,000 open connections closed its own' },
   },
   {
     id: 'schema-ignores-dynamic-ref',
@@ -112,7 +139,7 @@ export const FIXES_0_3 = [
     find: 'this.dynamic.push(copy);',
     replace: ';',
     tests: ['libs/config/src/schemas/conformance.test.ts', '--testNamePattern=takes'],
-    undoes: { release: '0.3.0', fix: 'schemas follow the draft' },
+    undoes: { release: '0.3.0', fix: 'Schemas follow the draft' },
   },
   {
     id: 'schema-skips-after-tuple',
@@ -121,7 +148,7 @@ export const FIXES_0_3 = [
     find: 'before: tuple,',
     replace: '',
     tests: ['libs/config/src/schemas/conformance.test.ts', '--testNamePattern=takes'],
-    undoes: { release: '0.3.0', fix: 'schemas follow the draft' },
+    undoes: { release: '0.3.0', fix: 'Schemas follow the draft' },
   },
   {
     id: 'schema-contains-in-empty-list',
@@ -130,7 +157,7 @@ export const FIXES_0_3 = [
     find: 'if (min > 0)',
     replace: 'if (false)',
     tests: ['libs/config/src/schemas/conformance.test.ts', '--testNamePattern=takes'],
-    undoes: { release: '0.3.0', fix: 'schemas follow the draft' },
+    undoes: { release: '0.3.0', fix: 'Schemas follow the draft' },
   },
   {
     id: 'schema-miscounts-items',
@@ -139,7 +166,7 @@ export const FIXES_0_3 = [
     find: 'items instanceof Name',
     replace: 'false',
     tests: ['libs/config/src/schemas/conformance.test.ts', '--testNamePattern=takes'],
-    undoes: { release: '0.3.0', fix: 'schemas follow the draft' },
+    undoes: { release: '0.3.0', fix: 'Schemas follow the draft' },
   },
   {
     id: 'schema-finds-constructor',
@@ -148,7 +175,7 @@ export const FIXES_0_3 = [
     find: 'props instanceof Name',
     replace: 'false',
     tests: ['libs/config/src/schemas/conformance.test.ts', '--testNamePattern=takes'],
-    undoes: { release: '0.3.0', fix: 'schemas follow the draft' },
+    undoes: { release: '0.3.0', fix: 'Schemas follow the draft' },
   },
   {
     id: 'schema-dot-matches-line-end',
@@ -157,7 +184,7 @@ export const FIXES_0_3 = [
     find: 'DOT_ALL_FLAG.test(pattern)',
     replace: 'true',
     tests: ['libs/config/src/schemas/conformance.test.ts', '--testNamePattern=takes'],
-    undoes: { release: '0.3.0', fix: 'schemas follow the draft' },
+    undoes: { release: '0.3.0', fix: 'Schemas follow the draft' },
   },
   {
     id: 'live-values-share-objects',
@@ -223,7 +250,7 @@ export const FIXES_0_3 = [
     find: 'await requests.authorize(',
     replace: 'void Array.of(',
     tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=before it says why'],
-    undoes: { release: '0.3.0', fix: 'a request without the permission gets 403' },
+    undoes: { release: '0.3.0', fix: 'return 403 without the permission' },
   },
   {
     id: 'rollback-refused-before-permission',
@@ -233,7 +260,7 @@ export const FIXES_0_3 = [
     replace:
       'configRollback: { needs: (request) => plannedChange(request.key === undefined ? request : { ...request, dryRun: true }),',
     tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=before it says why'],
-    undoes: { release: '0.3.0', fix: 'a request without the permission gets 403' },
+    undoes: { release: '0.3.0', fix: 'return 403 without the permission' },
   },
   {
     id: 'watch-compacted-before-permission',
@@ -243,6 +270,6 @@ export const FIXES_0_3 = [
     replace:
       "const { fromRevision } = point; if (fromRevision <= this.node.state.reader.compactRevision) throw wireError('COMPACTED', 'compacted');",
     tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=before it says why'],
-    undoes: { release: '0.3.0', fix: 'a request without the permission gets 403' },
+    undoes: { release: '0.3.0', fix: 'return 403 without the permission' },
   },
 ];

@@ -7,7 +7,7 @@ export const FIXES_0_4 = [
     find: 'isRenamed(each.name, name)',
     replace: 'false',
     tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=a bundler has renamed'],
-    undoes: { release: '0.4.0', fix: 'a lock name follows a renamed or moved parameter' },
+    undoes: { release: '0.4.0', fix: 'follows a parameter that a build has renamed or moved' },
   },
   {
     id: 'lock-name-misses-moved',
@@ -16,7 +16,7 @@ export const FIXES_0_4 = [
     find: 'moved.length > 0 ?',
     replace: 'false ?',
     tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=a compiler has moved'],
-    undoes: { release: '0.4.0', fix: 'a lock name follows a renamed or moved parameter' },
+    undoes: { release: '0.4.0', fix: 'follows a parameter that a build has renamed or moved' },
   },
   {
     id: 'truthy-result-is-healthy',
@@ -25,7 +25,7 @@ export const FIXES_0_4 = [
     find: 'value === true || depth',
     replace: 'value || depth',
     tests: ['apps/sdk/src/config/live/hook-results.isolated.test.ts', '--testNamePattern=fails with'],
-    undoes: { release: '0.4.0', fix: 'a health hook passes only with a result that means healthy' },
+    undoes: { release: '0.4.0', fix: 'passes only with a result that means healthy' },
   },
   {
     id: 'health-observable-ignored',
@@ -52,7 +52,7 @@ export const FIXES_0_4 = [
     find: 'leaseId === null && names(key)',
     replace: 'false',
     tests: ['test/e2e/config/key-rollback.test.ts', '--testNamePattern=a revert by'],
-    undoes: { release: '0.4.0', fix: 'a reverted file or a rollback aborts the roll-out of the reverted value' },
+    undoes: { release: '0.4.0', fix: 'aborts the roll-out of the reverted value' },
   },
   {
     id: 'check-ignores-failed-apply',
@@ -61,7 +61,7 @@ export const FIXES_0_4 = [
     find: 'await acceptedBy(config, written, { timeoutMs, allowStarting: true }, following)',
     replace: '[]',
     tests: ['test/e2e/cli/rollout-commands.test.ts', '--testNamePattern=--check exits with 11'],
-    undoes: { release: '0.4.0', fix: '--check and --rollout fail while instances cannot apply the stored value' },
+    undoes: { release: '0.4.0', fix: 'no longer succeed while instances fail to apply' },
   },
   {
     id: 'reason-shown-to-all',
@@ -71,7 +71,7 @@ export const FIXES_0_4 = [
     replace: 'if (true)',
     tests: ['test/e2e/auth/instances-trust.test.ts', '--testNamePattern=text reaches only callers'],
     built: 'server',
-    undoes: { release: '0.4.0', fix: "an instance's message shows no setting or secret that the caller may not read" },
+    undoes: { release: '0.4.0', fix: 'no longer shows a caller a setting or secret' },
   },
   {
     id: 'reason-quotes-secret',
@@ -80,7 +80,7 @@ export const FIXES_0_4 = [
     find: 'if (!this.parts.readers.hasSeenSecrets)',
     replace: 'if (true)',
     tests: ['test/e2e/live/reports.isolated.test.ts', '--testNamePattern=withholds the message'],
-    undoes: { release: '0.4.0', fix: "an instance's message shows no setting or secret that the caller may not read" },
+    undoes: { release: '0.4.0', fix: 'no longer shows a caller a setting or secret' },
   },
   {
     id: 'revoked-reader-takes-part',
@@ -90,7 +90,7 @@ export const FIXES_0_4 = [
     replace: 'true',
     tests: ['test/e2e/auth/instances-trust.test.ts', '--testNamePattern=a reader that has lost'],
     built: 'server',
-    undoes: { release: '0.4.0', fix: 'a roll-out follows the permissions of its author and its instances' },
+    undoes: { release: '0.4.0', fix: 'A roll-out aborts when its author may no longer write' },
   },
   {
     id: 'one-identity-supplies-canaries',
@@ -100,7 +100,7 @@ export const FIXES_0_4 = [
     replace: "''",
     tests: ['test/e2e/auth/instances-trust.test.ts', '--testNamePattern=supply all canaries'],
     built: 'server',
-    undoes: { release: '0.4.0', fix: 'a roll-out follows the permissions of its author and its instances' },
+    undoes: { release: '0.4.0', fix: 'A roll-out aborts when its author may no longer write' },
   },
   {
     id: 'graphql-shows-holder',
@@ -109,7 +109,7 @@ export const FIXES_0_4 = [
     find: 'new Error(body.message)',
     replace: 'error',
     tests: ['apps/sdk/src/nest/http/exception-filter.test.ts', '--testNamePattern=GraphQL'],
-    undoes: { release: '0.4.0', fix: 'GraphQL errors do not show the holder' },
+    undoes: { release: '0.4.0', fix: 'GraphQL errors no longer show a holder' },
   },
   {
     id: 'python-child-keeps-locks',
@@ -118,7 +118,7 @@ export const FIXES_0_4 = [
     find: 'return self._pid != os.getpid()',
     replace: 'return False',
     tests: ['test/e2e/python/holds.test.ts', '--testNamePattern=fork'],
-    undoes: { release: '0.4.0', fix: 'the Python module is safe across a fork, a sleep and a proxy' },
+    undoes: { release: '0.4.0', fix: 'The Python module is safe across' },
   },
   {
     id: 'python-ignores-mac-sleep',
@@ -127,7 +127,7 @@ export const FIXES_0_4 = [
     find: 'getattr(time, "CLOCK_MONOTONIC", None)',
     replace: 'None',
     tests: ['test/e2e/python/holds.test.ts', '--testNamePattern=macOS'],
-    undoes: { release: '0.4.0', fix: 'the Python module is safe across a fork, a sleep and a proxy' },
+    undoes: { release: '0.4.0', fix: 'The Python module is safe across' },
   },
   {
     id: 'python-leaves-the-queue',
@@ -136,7 +136,7 @@ export const FIXES_0_4 = [
     find: 'body["stayQueued"] = True',
     replace: 'pass',
     tests: ['test/e2e/python/holds.test.ts', '--testNamePattern=position'],
-    undoes: { release: '0.4.0', fix: 'the Python module is safe across a fork, a sleep and a proxy' },
+    undoes: { release: '0.4.0', fix: 'The Python module is safe across' },
   },
   {
     id: 'pod-stops-without-hook',
@@ -154,7 +154,7 @@ export const FIXES_0_4 = [
     find: "if (role === 'unknown')",
     replace: 'if (false)',
     tests: ['apps/cli/src/postgres/postmaster.isolated.test.ts', '--testNamePattern=may or may not serve'],
-    undoes: { release: '0.4.0', fix: 'up signals no process that it cannot identify, and takes no live up for dead' },
+    undoes: { release: '0.4.0', fix: 'no longer signals a process that it cannot identify' },
   },
   {
     id: 'unknown-process-taken-for-dead',
@@ -163,7 +163,7 @@ export const FIXES_0_4 = [
     find: "return 'unknown';",
     replace: "return 'ended';",
     tests: ['apps/cli/src/postgres/postmaster.isolated.test.ts', '--testNamePattern=cannot inspect'],
-    undoes: { release: '0.4.0', fix: 'up signals no process that it cannot identify, and takes no live up for dead' },
+    undoes: { release: '0.4.0', fix: 'no longer signals a process that it cannot identify' },
   },
   {
     id: 'live-opens-with-a-proposal',

@@ -8,7 +8,7 @@ export const FIXES_0_5 = [
     replace: 'else if (false)',
     tests: ['test/e2e/secrets/secret-fields.test.ts', '--testNamePattern=gives that field to the secret'],
     built: 'server',
-    undoes: { release: '0.5.0', fix: "an object's field that is stored as a secret updates that secret" },
+    undoes: { release: '0.5.0', fix: 'field that is stored as a secret updates that secret' },
   },
   {
     id: 'field-of-secret-stored-plain',
@@ -18,7 +18,7 @@ export const FIXES_0_5 = [
     replace: '',
     tests: ['test/e2e/secrets/secret-fields.test.ts', '--testNamePattern=a key for a field of a secret object'],
     built: 'server',
-    undoes: { release: '0.5.0', fix: 'a new key for a field of a secret, or for another spelling of it, is encrypted' },
+    undoes: { release: '0.5.0', fix: 'A new key that spells a secret differently' },
   },
   {
     id: 'respelled-secret-stored-plain',
@@ -28,7 +28,7 @@ export const FIXES_0_5 = [
     replace: 'false',
     tests: ['test/e2e/secrets/secret-copies.test.ts', '--testNamePattern=is encrypted by each set'],
     built: 'server',
-    undoes: { release: '0.5.0', fix: 'a new key for a field of a secret, or for another spelling of it, is encrypted' },
+    undoes: { release: '0.5.0', fix: 'A new key that spells a secret differently' },
   },
   {
     id: 'diff-shows-future-secret',
@@ -38,7 +38,7 @@ export const FIXES_0_5 = [
     replace: 'return changes;',
     tests: ['test/e2e/secrets/secret-fields.test.ts', '--testNamePattern=no diff shows'],
     built: 'server',
-    undoes: { release: '0.5.0', fix: 'diffs and plans mask values that become secrets, or are named like one' },
+    undoes: { release: '0.5.0', fix: 'mask values that are or become secrets' },
   },
   {
     id: 'dashboard-shows-secret-copy',
@@ -58,7 +58,7 @@ export const FIXES_0_5 = [
     tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=a pattern of its own'],
     undoes: {
       release: '0.5.0',
-      fix: 'a lock name finds a property with its own pattern, a quoted key and a rest variable',
+      fix: 'find a property that has its own pattern',
     },
   },
   {
@@ -70,7 +70,7 @@ export const FIXES_0_5 = [
     tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=^fills'],
     undoes: {
       release: '0.5.0',
-      fix: 'a lock name finds a property with its own pattern, a quoted key and a rest variable',
+      fix: 'find a property that has its own pattern',
     },
   },
   {
@@ -82,7 +82,7 @@ export const FIXES_0_5 = [
     tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=^fills'],
     undoes: {
       release: '0.5.0',
-      fix: 'a lock name finds a property with its own pattern, a quoted key and a rest variable',
+      fix: 'find a property that has its own pattern',
     },
   },
   {
@@ -93,7 +93,7 @@ export const FIXES_0_5 = [
     replace: '',
     tests: ['test/distribution/helm/pre-stop-guard.test.ts', '--testNamePattern=at its connection limit'],
     built: 'server',
-    undoes: { release: '0.5.0', fix: 'safe-to-stop responds at the connection limit' },
+    undoes: { release: '0.5.0', fix: 'responds at the connection limit' },
   },
   {
     id: 'silent-voter-counts-as-gone',
@@ -102,7 +102,7 @@ export const FIXES_0_5 = [
     find: '({ id, isConnected }) => isConnected ||',
     replace: '({ id, report }) => report !== null ||',
     tests: ['libs/node-service/src/stopping/stop-verdict.test.ts'],
-    undoes: { release: '0.5.0', fix: 'safe-to-stop says no on incomplete evidence' },
+    undoes: { release: '0.5.0', fix: 'says no for a silent peer, a partial partition or an outdated membership' },
   },
   {
     id: 'unreached-voter-counts-as-gone',
@@ -111,7 +111,7 @@ export const FIXES_0_5 = [
     find: 'report?.connectedTo.includes(id) === true',
     replace: 'false',
     tests: ['libs/node-service/src/stopping/stop-verdict.test.ts'],
-    undoes: { release: '0.5.0', fix: 'safe-to-stop says no on incomplete evidence' },
+    undoes: { release: '0.5.0', fix: 'says no for a silent peer, a partial partition or an outdated membership' },
   },
   {
     id: 'outdated-membership-allows-stop',
@@ -120,7 +120,7 @@ export const FIXES_0_5 = [
     find: 'return isUnconfirmed ?',
     replace: 'return false ?',
     tests: ['libs/node-service/src/stopping/stop-verdict.test.ts'],
-    undoes: { release: '0.5.0', fix: 'safe-to-stop says no on incomplete evidence' },
+    undoes: { release: '0.5.0', fix: 'says no for a silent peer, a partial partition or an outdated membership' },
   },
   {
     id: 'hook-stops-without-verdict',
@@ -129,7 +129,7 @@ export const FIXES_0_5 = [
     find: 'if (error === null) return true;',
     replace: 'return true;',
     tests: ['test/distribution/helm/pre-stop-guard.test.ts', '--testNamePattern=the command cannot start'],
-    undoes: { release: '0.5.0', fix: 'the preStop hook keeps its pod without a verdict' },
+    undoes: { release: '0.5.0', fix: 'hook keeps its pod' },
   },
   {
     id: 'hook-takes-outage-for-uninstall',
@@ -138,7 +138,7 @@ export const FIXES_0_5 = [
     find: '.every(Boolean)',
     replace: '.length > 0',
     tests: ['test/distribution/helm/pre-stop-guard.test.ts', '--testNamePattern=an API that is down'],
-    undoes: { release: '0.5.0', fix: 'the preStop hook keeps its pod without a verdict' },
+    undoes: { release: '0.5.0', fix: 'hook keeps its pod' },
   },
   {
     id: 'doctor-overlooks-learners',
@@ -148,7 +148,7 @@ export const FIXES_0_5 = [
     replace: 'true ||',
     tests: ['test/e2e/cluster/joining.test.ts', '--testNamePattern=doctor counts only the promoted'],
     built: 'cli',
-    undoes: { release: '0.5.0', fix: 'doctor reports learners that were never promoted' },
+    undoes: { release: '0.5.0', fix: 'reports learners that were never promoted' },
   },
   {
     id: 'alert-ignores-large-entries',
@@ -157,7 +157,7 @@ export const FIXES_0_5 = [
     find: 'latchkey_checkpoint_lag_bytes > 192 * 1024 * 1024',
     replace: 'latchkey_checkpoint_lag_bytes < 0',
     tests: ['test/e2e/monitoring/prometheus.test.ts', '--testNamePattern=passes the alert cases'],
-    undoes: { release: '0.5.0', fix: 'LatchkeyCheckpointsBehind fires for few but large entries' },
+    undoes: { release: '0.5.0', fix: 'also fires for few but large entries' },
   },
   {
     id: 'write-silent-about-copies',

@@ -8,7 +8,7 @@ export const FIXES_0_6 = [
     replace: 'if (named.has(key) && !unchanged.has(key)) return;',
     tests: ['test/e2e/secrets/secret-laws.test.ts', '--testNamePattern=an export with a placeholder'],
     built: 'server',
-    undoes: { release: '0.6.0', fix: 'a guarded write does not replace a secret' },
+    undoes: { release: '0.6.0', fix: 'field could replace a secret' },
   },
   {
     id: 'creation-replaces-secret',
@@ -18,7 +18,7 @@ export const FIXES_0_6 = [
     replace: '',
     tests: ['test/e2e/secrets/secret-laws.test.ts', '--testNamePattern=set with ifRevision'],
     built: 'server',
-    undoes: { release: '0.6.0', fix: 'a guarded write does not replace a secret' },
+    undoes: { release: '0.6.0', fix: 'field could replace a secret' },
   },
   {
     id: 'strict-write-replaces-secret',
@@ -28,7 +28,7 @@ export const FIXES_0_6 = [
     replace: ';',
     tests: ['test/e2e/secrets/secret-fields.test.ts', '--testNamePattern=is refused until'],
     built: 'server',
-    undoes: { release: '0.6.0', fix: 'a guarded write does not replace a secret' },
+    undoes: { release: '0.6.0', fix: 'field could replace a secret' },
   },
   {
     id: 'later-secret-extends',
@@ -38,7 +38,7 @@ export const FIXES_0_6 = [
     replace: '',
     tests: ['test/e2e/secrets/secret-laws.test.ts', '--testNamePattern=after secrets of similar names'],
     built: 'server',
-    undoes: { release: '0.6.0', fix: 'a later secret of a similar name lets no plain write replace a secret' },
+    undoes: { release: '0.6.0', fix: 'a plain write beside a secret of a similar name' },
   },
   {
     id: 'sync-sees-only-its-folder',
@@ -47,7 +47,7 @@ export const FIXES_0_6 = [
     find: 'layers.get(each)?.guarded ?? []',
     replace: '(files.has(each) ? layers.get(each).guarded : [])',
     tests: ['test/e2e/sync-laws/samples.test.ts', '--testNamePattern=no switch or secret'],
-    undoes: { release: '0.6.0', fix: 'a sync hides no hand edit or secret in a layer of another folder' },
+    undoes: { release: '0.6.0', fix: 'hides a hand edit or a secret in a layer of another folder' },
   },
   {
     id: 'manual-runs-a-foreign-package',
@@ -57,7 +57,7 @@ export const FIXES_0_6 = [
     // In parts, because the same test reads this file.
     replace: ['# Latchkey\nnpx', `latchkey up\n`].join(' '),
     tests: ['test/repo/rules/registry-names.test.ts', '--testNamePattern=never tells a user'],
-    undoes: { release: '0.6.0', fix: 'the manual does not run latchkey through npx' },
+    undoes: { release: '0.6.0', fix: 'no longer use `npx latchkey`' },
   },
   {
     id: 'workflow-runs-the-pull-request',
@@ -68,7 +68,7 @@ export const FIXES_0_6 = [
     tests: ['test/repo/docs/settings-workflow.test.ts'],
     undoes: {
       release: '0.6.0',
-      fix: 'the documented workflow gives a pull request neither the deploy token nor the runner',
+      fix: 'no longer gives a pull request the deploy token',
     },
   },
   {
@@ -78,7 +78,7 @@ export const FIXES_0_6 = [
     find: '[...SECRETS, ',
     replace: '[',
     tests: ['apps/sdk/src/jobs/failures.test.ts', '--testNamePattern=never include a password'],
-    undoes: { release: '0.6.0', fix: 'the errors of jobs hide passwords' },
+    undoes: { release: '0.6.0', fix: 'errors of jobs and partitions hide the passwords' },
   },
   {
     id: 'purge-silent-about-remains',
@@ -88,7 +88,7 @@ export const FIXES_0_6 = [
     replace: 'if (false) output.note',
     tests: ['test/e2e/secrets/purge-remains.test.ts', '--testNamePattern=embedded'],
     built: 'cli',
-    undoes: { release: '0.6.0', fix: 'config purge says what remains' },
+    undoes: { release: '0.6.0', fix: '`config purge` did not say' },
   },
   {
     id: 'once-sweeps-a-new-record',
@@ -169,7 +169,7 @@ export const FIXES_0_6 = [
     replace:
       "const guarded = namespaces.filter((each) => scene.may({ permission: 'read', range: prefixRange(settingKey(each)) }))",
     tests: ['test/e2e/sync-laws/samples.test.ts', '--testNamePattern=no switch or secret.*true'],
-    undoes: { release: '0.6.0', fix: 'a sync hides no hand edit or secret in a layer that its token cannot read' },
+    undoes: { release: '0.6.0', fix: 'in one that its token cannot read' },
   },
   {
     id: 'hint-runs-a-foreign-package',
@@ -178,6 +178,6 @@ export const FIXES_0_6 = [
     find: '`node ${shellWord(String(process.argv[1]))}`',
     replace: "'npx' + ' latchkey'",
     tests: ['apps/cli/src/supervisor/up-report.test.ts'],
-    undoes: { release: '0.6.0', fix: 'the hints of up name the program by its path' },
+    undoes: { release: '0.6.0', fix: 'the hints of `up` no longer use' },
   },
 ];

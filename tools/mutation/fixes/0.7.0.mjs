@@ -7,7 +7,7 @@ export const FIXES_0_7 = [
     find: 'let rows = lists[0];',
     replace: 'let rows = lists[0]; if (rows?.length > 0) return true;',
     tests: ['test/e2e/fencing/fence-check.isolated.test.ts', '--testNamePattern=decides as Postgres did'],
-    undoes: { release: '0.7.0', fix: 'a fence passes only on proof' },
+    undoes: { release: '0.7.0', fix: 'accepted a stale token through Sequelize' },
   },
   {
     id: 'fence-begins-on-the-pool',
@@ -19,7 +19,7 @@ export const FIXES_0_7 = [
       'test/e2e/fencing/fenced-write.isolated.test.ts',
       '--testNamePattern=lends from a pg pool|on a pg pool commits or',
     ],
-    undoes: { release: '0.7.0', fix: 'fencedWrite leaves the writes of other requests alone' },
+    undoes: { release: '0.7.0', fix: 'could commit or roll back other requests' },
   },
   {
     id: 'fence-ends-typeorm-transaction',
@@ -28,7 +28,7 @@ export const FIXES_0_7 = [
     find: 'const isOutermost = !runner.isTransactionActive;',
     replace: 'const isOutermost = true;',
     tests: ['test/e2e/fencing/fenced-write.isolated.test.ts', '--testNamePattern=neither commits nor rolls back'],
-    undoes: { release: '0.7.0', fix: 'fencedWrite does not end an outer transaction' },
+    undoes: { release: '0.7.0', fix: 'end an outer transaction' },
   },
   {
     id: 'nested-fence-commits',
@@ -37,7 +37,7 @@ export const FIXES_0_7 = [
     find: 'if (isNested) {',
     replace: 'if (false) {',
     tests: ['test/e2e/fencing/fenced-write.isolated.test.ts', '--testNamePattern=inside its own transaction'],
-    undoes: { release: '0.7.0', fix: 'fencedWrite does not end an outer transaction' },
+    undoes: { release: '0.7.0', fix: 'end an outer transaction' },
   },
   {
     id: 'standby-rebuilds-the-request',
@@ -50,7 +50,7 @@ export const FIXES_0_7 = [
       'test/e2e/standby/forwarding/raw-requests.test.ts',
       '--testNamePattern=v1/status if they announce a trailer',
     ],
-    undoes: { release: '0.7.0', fix: 'a Trailer header ends no standby' },
+    undoes: { release: '0.7.0', fix: 'a `Trailer` header ended a standby' },
   },
   {
     id: 'late-headers-dropped',
@@ -59,7 +59,7 @@ export const FIXES_0_7 = [
     find: 'server.maxHeadersCount = 0;',
     replace: '',
     tests: ['test/e2e/standby/forwarding/raw-requests.test.ts', '--testNamePattern=thousands of headers'],
-    undoes: { release: '0.7.0', fix: 'a node reads all headers' },
+    undoes: { release: '0.7.0', fix: 'ignored headers after the first 1,000' },
   },
   {
     id: 'secret-keys-split',
@@ -68,7 +68,7 @@ export const FIXES_0_7 = [
     find: 'this.refuseToSplitKeys();',
     replace: '',
     tests: ['libs/node-service/src/secrets/secret-sealer.test.ts', '--testNamePattern=has the missing key'],
-    undoes: { release: '0.7.0', fix: 'a process without the key of a current secret writes no secret' },
+    undoes: { release: '0.7.0', fix: 'A standby that lacked an encryption key' },
   },
   {
     id: 'text-false-is-true',
