@@ -7,14 +7,15 @@ export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** Every TypeScript file of the repository that git tracks or would track, with paths from the root. */
 export function typescriptFiles(): string[] {
-  const output = execFileSync(
-    'git',
-    ['ls-files', '--cached', '--others', '--exclude-standard', '--', '*.ts', '*.tsx'],
-    {
-      cwd: ROOT,
-      encoding: 'utf8',
-    },
-  );
+  return repositoryFiles('*.ts', '*.tsx');
+}
+
+/** The files that git tracks or would track, among those that match one of its patterns. */
+export function repositoryFiles(...patterns: readonly string[]): string[] {
+  const output = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '--', ...patterns], {
+    cwd: ROOT,
+    encoding: 'utf8',
+  });
   return output.split('\n').filter((path) => path !== '' && existsSync(`${ROOT}/${path}`));
 }
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { relative, sep } from 'node:path';
 import { expect, it } from 'vitest';
 import { kindOf, stemOf } from '../../support/suites.js';
-import { readSource, ROOT, typescriptFiles } from './source-files.js';
+import { readSource, repositoryFiles, ROOT, typescriptFiles } from './source-files.js';
 
 const { scripts } = JSON.parse(readSource('package.json')) as { scripts: Record<string, string> };
 
@@ -29,6 +29,11 @@ it.each([
 
 it('has no name whose suffixes are out of order, or name no kind', () => {
   expect(files.filter((path) => /\.(isolated|system|release|deep)\b/.test(stemOf(path)))).toEqual([]);
+});
+
+it('has no file that is named like a test, but runs in no suite', () => {
+  const named = repositoryFiles(':!examples').filter((path) => /\.(tests?|specs?)\.[cm]?[jt]sx?$/.test(path));
+  expect(named).toEqual(files);
 });
 
 it('keeps stored data, released surfaces, an upgrade, kills, copies and a sweep in the gate', () => {
