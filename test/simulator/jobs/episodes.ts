@@ -45,7 +45,10 @@ export class Episodes {
       await this.skip(random.chance(0.3) ? random.next() : 1);
     }
     await this.until('the last events', () => this.busyCount === 0 && this.deployment.isSteady);
-    await this.onCall.control('resume');
+    this.awaited = 'the job to be resumed';
+    // With a short time-out, a command can end at a node that has been removed.
+    do await this.onCall.control('resume');
+    while (truth.isPaused);
     const sinceMs = truth.nowMs;
     while (!truth.successes.some(({ fireMs, startedAtMs }) => Math.min(fireMs, startedAtMs) > sinceMs)) {
       await this.skip(1);
