@@ -1,7 +1,8 @@
 export const PATTERN_FLAG = '--testNamePattern=';
 
 /** A mutant that does not parse, or uses a name that is gone, fails any test without testing it. So can a busy machine. */
-export const NO_EVIDENCE = /\w+ is not defined|Transform failed|Cannot find (module|package)|(Test|Hook) timed out in/;
+export const NO_EVIDENCE =
+  /is not (defined|a function)|Transform failed|Cannot find (module|package)|(Test|Hook) timed out in/;
 
 /** Only a test's own failure is `failed`. A load error, a time-out or a filter that matches nothing is `unclear`. */
 export function verdictOf(tests, otherErrors) {

@@ -17,8 +17,8 @@ function safetyFixes(): { release: string; text: string }[] {
   const [, ...sections] = readFileSync(`${ROOT}CHANGELOG.md`, 'utf8').split(/^## /m);
   return sections.flatMap((section) => {
     const [release = ''] = section.split(/\s/);
-    const list = section.split(/^### /m).find((part) => part.startsWith('Safety fixes')) ?? '';
-    const [, ...items] = list.split(/^- /m);
+    const lists = section.split(/^#{3,} /m).filter((part) => /^safety/i.test(part));
+    const items = lists.flatMap((list) => list.split(/^[-*] /m).slice(1));
     return items.map((item) => ({ release, text: item.replaceAll(/\s+/g, ' ') }));
   });
 }
@@ -49,7 +49,7 @@ describe('mutants', () => {
     const withoutMutant = fixes.filter(
       ({ release, text }) => !MUTANTS.some(({ undoes }) => undoes?.release === release && text.includes(undoes.fix)),
     );
-    expect(withoutMutant).toEqual([]);
+    expect(withoutMutant, 'add a mutant whose `undoes` quotes each; see docs/internals/verification.md').toEqual([]);
   });
 
   it('that undo a safety fix name files of the gate, and a release of the changelog', () => {
@@ -58,6 +58,7 @@ describe('mutants', () => {
       if (mutant.undoes === undefined) continue;
       const paths = pathsOf(mutant);
       expect(paths, mutant.id).not.toEqual([]);
+      expect(mutant.undoes.fix.split(' ').length, `the words that ${mutant.id} quotes`).toBeGreaterThanOrEqual(3);
       expect(
         paths.filter((path) => !path.endsWith('.test.ts') || kindOf(path) === 'release'),
         mutant.id,
@@ -77,6 +78,7 @@ describe('the verdict on a run', () => {
     ['unclear', 'a filter that matches nothing', [{ ...passed, state: 'skipped' }], []],
     ['unclear', 'an error outside the tests', [passed], [{ message: 'Unexpected token' }]],
     ['unclear', 'a name that is gone', [failed('leader is not defined')], []],
+    ['unclear', 'a method that is gone', [failed('log.last is not a function')], []],
     ['unclear', 'a time-out', [failed('Test timed out in 5000ms.')], []],
   ] as const)('is "%s" for %s', ([state, , tests, errors]) => {
     expect(verdictOf(tests, errors).state).toBe(state);

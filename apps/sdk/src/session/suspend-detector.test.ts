@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Lock } from '../locks/lock.js';
 import { A_MOMENT_MS, ClientWorld, SESSION_TTL_MS } from '../test-support/client-world.js';
-import { RECONFIRM_MS, SUSPEND_CHECK_MS } from './suspend-detector.js';
+import { RECONFIRM_MS, SUSPEND_CHECK_MS, SuspendDetector } from './suspend-detector.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -48,4 +48,17 @@ describe('a lock when the wall clock jumps', () => {
     expect(() => lock.assertHeld()).not.toThrow();
     expect(lock.remainingMs).toBeLessThan(SESSION_TTL_MS - Math.max(0, gapMs));
   });
+});
+
+it.each([2, 100])('adds up %i jumps, but none from before the time asked for', (count) => {
+  let [nowMs, offsetMs] = [0, 0];
+  const wallClock = { nowMs: () => nowMs, wallMs: () => nowMs + offsetMs, defer: () => undefined };
+  const detector = new SuspendDetector(Object.assign(new ClientWorld().clock, wallClock), () => undefined);
+  expect(detector.since(0)).toBeNull();
+  for (let jump = 1; jump <= count; jump += 1) {
+    nowMs += 1;
+    offsetMs += jump * HOUR_MS;
+    expect(detector.since(0)?.gapMs).toBe(offsetMs);
+  }
+  expect([detector.since(nowMs - 1)?.gapMs, detector.since(nowMs)]).toEqual([count * HOUR_MS, null]);
 });

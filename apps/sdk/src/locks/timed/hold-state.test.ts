@@ -24,3 +24,25 @@ it('waits for a logged extension while an earlier one with a shorter TTL could s
   await clock.advance(SHORT_MS);
   expect(await extended).toBeGreaterThan(TTL_MS - 2 * SHORT_MS);
 });
+
+it('counts a suspend since the last response against the hold', () => {
+  const clock = new VirtualClock();
+  const sentAtMs = clock.nowMs();
+  let gapMs = SHORT_MS;
+  const suspends = { since: (sinceMs: number) => (sinceMs <= sentAtMs ? { atMs: sentAtMs + 1, gapMs } : null) };
+  const requests = {
+    extend: vi.fn<HoldParts['requests']['extend']>(),
+    read: async () => null,
+    release: async () => undefined,
+  };
+  const time = { id: 'h', revision: 2, sentAtMs, ttlMs: TTL_MS, remainingMs: TTL_MS };
+  const hold = new HoldState(
+    { clock, requests, suspends, ended: () => undefined },
+    { id: 'h', name: 'cart', fencingToken: 2 },
+    time,
+  );
+  hold.assertHeld();
+  expect(hold.remainingMs).toBeLessThan(TTL_MS - SHORT_MS);
+  gapMs = TTL_MS;
+  expect(() => hold.assertHeld()).toThrow('its time is up');
+});
