@@ -57,7 +57,7 @@ export const FIXES_0_6 = [
     // In parts, because the same test reads this file.
     replace: ['# Latchkey\nnpx', `latchkey up\n`].join(' '),
     tests: ['test/repo/rules/registry-names.test.ts', '--testNamePattern=never tells a user'],
-    undoes: { release: '0.6.0', fix: 'no longer use `npx latchkey`' },
+    undoes: { release: '0.6.0', fix: 'The manual and the hints' },
   },
   {
     id: 'workflow-runs-the-pull-request',
