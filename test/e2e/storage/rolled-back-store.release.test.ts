@@ -2,7 +2,7 @@
 import { copyFileSync, cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { queryOnce, testPostgres } from '../../support/postgres.js';
+import { copyOf } from '../../support/copy-database.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
@@ -12,18 +12,7 @@ const HISTORY_LOST_EXIT_CODE = 6;
 /** Copies the store of a node as it is now. Returns a function that puts the copy in its place. */
 type CopyStore = (cluster: ServerCluster, id: string) => Promise<() => Promise<void>>;
 
-const copyDatabase: CopyStore = async (cluster, id) => {
-  const name = new URL(cluster.databaseUrl(id)).pathname.slice(1);
-  const run = async (text: string) => queryOnce((await testPostgres()).url, text);
-  await waitFor('a copy of the database', async () => {
-    await run(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '${name}'`);
-    return run(`CREATE DATABASE ${name}_copy TEMPLATE ${name}`);
-  });
-  return async () => {
-    await run(`DROP DATABASE ${name} WITH (FORCE)`);
-    await run(`ALTER DATABASE ${name}_copy RENAME TO ${name}`);
-  };
-};
+const copyDatabase: CopyStore = (cluster, id) => copyOf(cluster.databaseUrl(id));
 
 const copyDirectory =
   (putBack: (copy: string, directory: string) => void): CopyStore =>

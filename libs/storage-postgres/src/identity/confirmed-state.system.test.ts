@@ -1,24 +1,10 @@
 // @module-tag postgres
 import { term } from '@latchkey/raft';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createDatabase, queryOnce, testPostgres } from '../../../../test/support/postgres.js';
-import { waitFor } from '../../../../test/support/wait-for.js';
+import { copyOf } from '../../../../test/support/copy-database.js';
+import { createDatabase } from '../../../../test/support/postgres.js';
 import { createPostgresStores, type PostgresStores } from '../postgres-stores.js';
 import { append, CLUSTER, command, failureOf, loadedStoreAt, meta, N1, row } from '../test-support/log-stores.js';
-
-/** Ends the database's sessions and copies it. Returns a function that puts the copy in its place. */
-async function copyOf(url: string): Promise<() => Promise<void>> {
-  const name = new URL(url).pathname.slice(1);
-  const run = async (text: string) => queryOnce((await testPostgres()).url, text);
-  await waitFor('a copy of the database', async () => {
-    await run(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '${name}'`);
-    return run(`CREATE DATABASE ${name}_copy TEMPLATE ${name}`);
-  });
-  return async () => {
-    await run(`DROP DATABASE ${name} WITH (FORCE)`);
-    await run(`ALTER DATABASE ${name}_copy RENAME TO ${name}`);
-  };
-}
 
 async function started(url: string): Promise<PostgresStores> {
   const stores = createPostgresStores({ url, nodeId: N1, clusterId: CLUSTER });
