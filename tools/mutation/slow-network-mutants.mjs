@@ -1,6 +1,7 @@
 const SIMULATED = ['test/simulator/slow-networks.test.ts'];
 const SDK = ['apps/sdk/src/connection/slow-network.test.ts'];
 const VOTES = ['libs/raft/src/election/disk-stall.test.ts'];
+const fullLinks = (name) => ['test/simulator/full-links.test.ts', `--testNamePattern=${name}`];
 const slowStores = (name) => ['test/simulator/slow-stores.system.test.ts', `--testNamePattern=${name}`];
 
 /** Mistakes that take something slow for dead. */
@@ -49,7 +50,7 @@ export const SLOW_NETWORK_MUTANTS = [
     id: 'leader-ignores-transfer',
     breaks: 'a large entry deposes the leader',
     file: 'libs/raft/src/election/peer-connection.ts',
-    find: 'if (progress !== undefined) progress.heardAtMs = state.nowMs;',
+    find: 'if (progress !== undefined) notePeerHeard(state, progress);',
     replace: '',
     tests: SIMULATED,
   },
@@ -57,9 +58,49 @@ export const SLOW_NETWORK_MUTANTS = [
     id: 'follower-ignores-transfer',
     breaks: 'a large entry starts an election',
     file: 'libs/raft/src/election/peer-connection.ts',
-    find: 'state.leaderHeardAtMs = state.nowMs;\n  resetElectionTimer(state);',
+    find: 'if (state.heardLeaderId === peer) followLeader(state, peer);',
     replace: '',
     tests: SIMULATED,
+  },
+  {
+    id: 'leader-learns-no-patience',
+    breaks: 'a full link deposes the leader',
+    file: 'libs/raft/src/election/quorum-check.ts',
+    find: "if (progress.state !== 'probe') noteSilence(state, progress.heardAtMs);",
+    replace: '',
+    tests: fullLinks('keeps its leader'),
+  },
+  {
+    id: 'follower-learns-no-patience',
+    breaks: 'a full link starts an election',
+    file: 'libs/raft/src/replication/append-receiver.ts',
+    find: 'if (state.heardLeaderId === leaderId) noteSilence(state, state.leaderHeardAtMs);',
+    replace: '',
+    tests: fullLinks('keeps its leader'),
+  },
+  {
+    id: 'deposed-leader-learns-no-patience',
+    breaks: 'a node is elected and steps down at every stall of its links',
+    file: 'libs/raft/src/election/quorum-check.ts',
+    find: 'noteSilence(state, heardAtMs);',
+    replace: '',
+    tests: fullLinks('settles on a leader'),
+  },
+  {
+    id: 'patience-never-fades',
+    breaks: 'a dead leader is replaced late on links that were once full',
+    file: 'libs/raft/src/election/patience.ts',
+    find: 'nowMs + FADING_MS * extraMs',
+    replace: 'Infinity',
+    tests: fullLinks('as quickly as ever'),
+  },
+  {
+    id: 'proposal-times-out-in-transfer',
+    breaks: 'a large write is sent again for ever over a narrow link',
+    file: 'libs/replica/src/driver/driven-replica.ts',
+    find: 'driver.parts.own.transferring();',
+    replace: '',
+    tests: fullLinks('a quarter of a narrow link'),
   },
   {
     id: 'chunk-in-flight-repeated',

@@ -87,8 +87,14 @@ export type RaftState = {
   // Time, as of the current step.
   nowMs: number;
   electionDeadlineMs: number;
-  /** When this node last heard from the current leader. Meaningless while `leaderId` is null. */
+  /** The leader of this term, once it is heard and until its connection closes. Unlike `leaderId`, it outlasts a timeout. */
+  heardLeaderId: NodeId | null;
+  /** When this node last heard from it. */
   leaderHeardAtMs: number;
+  /** Until then, late heartbeats have lengthened the election timeout; see `patience.ts`. */
+  patientUntilMs: number;
+  /** When this node last found that it had missed a deadline by more than a heartbeat interval. */
+  resumedAtMs: number;
   /** How many more election attempts use the short timeout; see `scheduleFastElection`. */
   fastElectionsLeft: number;
   /** When this node last yielded to another candidate, by voting for it or by abandoning its own pre-vote. */
@@ -194,7 +200,10 @@ export function createRaftState(config: RaftConfig, durable: DurableRaftState, n
     forwardedReads: new Map(),
     nowMs,
     electionDeadlineMs: Infinity,
+    heardLeaderId: null,
     leaderHeardAtMs: -Infinity,
+    patientUntilMs: -Infinity,
+    resumedAtMs: -Infinity,
     fastElectionsLeft: 0,
     yieldedAtMs: -Infinity,
     votesDueMs: -Infinity,

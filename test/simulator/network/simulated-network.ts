@@ -172,16 +172,17 @@ export class SimulatedNetwork {
     if (bytesPerMs === undefined) return this.propagate(fact, connection);
     const { from, to, message } = fact;
     const channel = message.type === 'snapshotChunk' || message.type === 'snapshotProgress' ? 'bulk' : 'main';
-    const report = (node: NodeId, peer: NodeId, delayMs: number): void =>
-      void queue.schedule(queue.nowMs + delayMs, () => {
+    const report = (node: NodeId, peer: NodeId, atMs: number): void =>
+      void queue.schedule(atMs, () => {
         const endpoint = this.endpointFor(node, peer);
         if (connection.isUp && this.areLinked(node, peer))
           endpoint?.process.run(() => endpoint.handlers?.onTransfer?.(peer, channel));
       });
     const passedAtMs = this.link(from, to).channels[channel].pass(queue, message, bytesPerMs, () => {
       const latencyMs = behaviour().latencyMs();
-      report(to, from, latencyMs);
-      report(from, to, 2 * latencyMs);
+      const arrivalMs = Math.max(queue.nowMs, this.link(from, to).cloggedUntilMs) + latencyMs;
+      report(to, from, arrivalMs);
+      report(from, to, arrivalMs + latencyMs);
     });
     queue.schedule(passedAtMs, () => this.propagate(fact, connection), true);
   }

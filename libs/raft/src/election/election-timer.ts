@@ -1,4 +1,5 @@
 import type { RaftState } from '../raft-state.js';
+import { silenceDeadlineMs } from './patience.js';
 
 /** Election attempts with a short timeout after a connection closes or opens. Then the normal timeout applies again. */
 export const MAX_FAST_ELECTIONS = 4;
@@ -57,7 +58,7 @@ export function resetElectionTimerForAttempt(state: RaftState): void {
  */
 export function hasLiveLeader(state: RaftState): boolean {
   if (state.leader !== null) return true;
-  return state.leaderId !== null && state.nowMs < state.leaderHeardAtMs + state.config.electionTimeoutMs;
+  return state.leaderId !== null && state.nowMs < silenceDeadlineMs(state, state.leaderHeardAtMs);
 }
 
 function drawElectionTimeoutMs(state: RaftState): number {

@@ -45,6 +45,11 @@ export function handleElectionTimeout(state: RaftState): void {
  * the greater id withdraws.
  */
 export function handlePreVoteRequest(state: RaftState, from: NodeId, request: PreVoteRequest): void {
+  // The leader has stepped down. Waiting for its heartbeats would only delay the election.
+  if (from === state.heardLeaderId && request.term > state.currentTerm) {
+    state.heardLeaderId = null;
+    forgetLeader(state);
+  }
   // A new term would depose the leader that the votes in flight are about to elect.
   const voteGranted =
     !isVoteInFlight(state) &&

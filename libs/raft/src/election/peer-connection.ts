@@ -1,7 +1,9 @@
+import { followLeader } from '../replication/append-receiver.js';
 import { sendEmptyAppend } from '../replication/append-sender.js';
-import { resetElectionTimer, scheduleFastElection } from './election-timer.js';
+import { scheduleFastElection } from './election-timer.js';
 import type { NodeId } from '../ids.js';
 import type { Progress } from '../replication/progress.js';
+import { notePeerHeard } from './quorum-check.js';
 import type { RaftState } from '../raft-state.js';
 import { confirmerLost } from '../reads.js';
 import { forgetLeader } from './roles.js';
@@ -19,6 +21,7 @@ export function handlePeerDown(state: RaftState, peer: NodeId): void {
     confirmerLost(state, state.leader, progress);
     return;
   }
+  if (state.heardLeaderId === peer) state.heardLeaderId = null;
   if (state.leaderId !== peer) return;
   forgetLeader(state);
   scheduleFastElection(state);
@@ -44,10 +47,9 @@ export function handlePeerUp(state: RaftState, peer: NodeId): void {
  */
 export function handlePeerTransferring(state: RaftState, peer: NodeId): void {
   const progress = state.leader?.progress.get(peer);
-  if (progress !== undefined) progress.heardAtMs = state.nowMs;
-  if (state.leaderId !== peer) return;
-  state.leaderHeardAtMs = state.nowMs;
-  resetElectionTimer(state);
+  if (progress !== undefined) notePeerHeard(state, progress);
+  // A follower that has timed out would otherwise support an election until the whole message has arrived.
+  if (state.heardLeaderId === peer) followLeader(state, peer);
 }
 
 /**

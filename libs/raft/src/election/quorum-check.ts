@@ -1,5 +1,7 @@
 import { quorumValue } from '../membership/quorum.js';
 import type { LeaderState, RaftState } from '../raft-state.js';
+import type { Progress } from '../replication/progress.js';
+import { noteSilence, silenceDeadlineMs } from './patience.js';
 import { becomeFollower } from './roles.js';
 
 /**
@@ -13,6 +15,16 @@ export function checkQuorum(state: RaftState, leader: LeaderState): void {
     voter === state.config.nodeId ? state.nowMs : (leader.progress.get(voter)?.heardAtMs ?? -Infinity),
   );
   // The deadline is recomputed only when it expires, not on every response.
-  leader.quorumCheckDueMs = heardAtMs + state.config.electionTimeoutMs;
-  if (leader.quorumCheckDueMs <= state.nowMs) becomeFollower(state, null);
+  leader.quorumCheckDueMs = silenceDeadlineMs(state, heardAtMs);
+  if (leader.quorumCheckDueMs > state.nowMs) return;
+  // If the links have only stalled, this node may be elected again, and would step down at every stall.
+  noteSilence(state, heardAtMs);
+  becomeFollower(state, null);
+}
+
+/** The peer has responded, or a message to or from it has made progress. */
+export function notePeerHeard(state: RaftState, progress: Progress): void {
+  // A peer that is probed may have been away, which says nothing about its link.
+  if (progress.state !== 'probe') noteSilence(state, progress.heardAtMs);
+  progress.heardAtMs = state.nowMs;
 }

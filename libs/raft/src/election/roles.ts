@@ -18,6 +18,7 @@ export function adoptTerm(state: RaftState, newTerm: Term): void {
   state.currentTerm = newTerm;
   state.votesGranted = null;
   state.votedFor = null;
+  state.heardLeaderId = null;
   state.durability.noteHardState();
   becomeFollower(state, null);
 }
@@ -39,6 +40,7 @@ export function becomePreCandidate(state: RaftState): void {
 export function becomeCandidate(state: RaftState): void {
   leaveRole(state, 'candidate');
   setLeader(state, null);
+  state.heardLeaderId = null;
   state.votesGranted = new Set();
   state.currentTerm = term(state.currentTerm + 1);
   state.votedFor = state.config.nodeId;
@@ -77,6 +79,7 @@ export function newProgress({ config, log, nowMs }: RaftState, peer: NodeId, fir
 /** This node was removed from the cluster. It stays silent until the driver stops it. */
 export function becomeRemoved(state: RaftState): void {
   state.isRemoved = true;
+  state.heardLeaderId = null;
   state.votesGranted = null;
   becomeFollower(state, null);
   state.electionDeadlineMs = Infinity;

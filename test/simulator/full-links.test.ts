@@ -1,0 +1,116 @@
+import { describe, expect, it } from 'vitest';
+import { Cluster } from './test-support/cluster.js';
+import { Random } from './world/random.js';
+
+const SEEDS = Array.from({ length: Number(process.env['SLOW_NETWORK_SEEDS'] ?? 3) }, (_, index) => index + 1);
+const LARGE_BYTES = 512 * 1024;
+/** 1 Mbit/s. */
+const NARROW_BYTES_PER_MS = 125;
+const ELECTION_TIMEOUT_MS = 600;
+/** Messages and writes of one election. */
+const VOTING_MS = 150;
+
+describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
+  async function started() {
+    const random = new Random(seed, 'stalls');
+    const cluster = new Cluster(seed, 3);
+    const { world } = cluster;
+    await cluster.pass(3_000 + random.between(0, 150));
+    /** TCP delivers nothing until it has sent a lost packet again. All links at once are the worst case. */
+    const stall = async (stallMs, thenMs = random.between(200, 600)) => {
+      for (const { id: from } of world.nodes)
+        for (const { id: to } of world.nodes) world.network.clog({ from, to }, world.nowMs + stallMs);
+      await cluster.pass(stallMs + thenMs);
+    };
+    const fillLinks = async () => {
+      for (const stallMs of [350, 650, 1_050, 1_500, 2_000, 2_400]) await stall(stallMs);
+    };
+    const term = () => Math.max(...world.nodes.map(({ disk }) => disk.image.hardState.currentTerm));
+    /** How long after the leader is cut off it has stepped down, and has been replaced. */
+    const failover = async () => {
+      const { leader } = cluster;
+      const startMs = world.nowMs;
+      for (const node of world.nodes) {
+        cluster.block(leader, node);
+        cluster.block(node, leader);
+      }
+      const timeUntil = async (isReached) => {
+        expect(await world.runUntil(startMs + 10_000, isReached)).toBe(true);
+        return world.nowMs - startMs;
+      };
+      const leads = (node) => node.incarnation?.isLeader === true;
+      const stepDownMs = await timeUntil(() => !leads(leader));
+      return { stepDownMs, replacedMs: await timeUntil(() => world.nodes.some(leads)) };
+    };
+    return { cluster, world, random, stall, fillLinks, term, failover };
+  }
+
+  it('keeps its leader and a lock while stalls grow to a quarter of the TTL', async () => {
+    const { cluster, random, stall, fillLinks, term } = await started();
+    const { signal } = await cluster.finish((await cluster.finish(cluster.connect())).lock('held').acquire());
+    const before = term();
+    await fillLinks();
+    for (let count = 0; count < 10; count += 1) await stall(random.between(800, 2_400));
+    await cluster.pass(10_000);
+    expect([term(), signal.aborted]).toEqual([before, false]);
+  });
+
+  it('settles on a leader if long stalls begin without warning', async () => {
+    const { cluster, stall, term } = await started();
+    for (let count = 0; count < 20; count += 1) await stall(1_500);
+    const before = term();
+    for (let count = 0; count < 10; count += 1) await stall(1_500);
+    await cluster.finish(cluster.work());
+    expect(term()).toBe(before);
+  });
+
+  it('sends a large entry once over narrow links that stall', async () => {
+    const { cluster, world, stall, term } = await started();
+    const { leader } = cluster;
+    const writer = await cluster.finish(cluster.connect([leader], 30_000));
+    const before = term();
+    world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
+    const written = writer.kv.put('large', new Uint8Array(LARGE_BYTES));
+    for (const stallMs of [350, 700, 1_100]) await stall(stallMs);
+    await cluster.finish(written);
+    expect(term()).toBe(before);
+    for (const { id } of world.nodes)
+      expect(world.network.sentBytes(leader.id, id, 'main')).toBeLessThan(1.2 * LARGE_BYTES);
+  });
+
+  it('sends a large entry once if other traffic leaves a quarter of a narrow link', async () => {
+    const { cluster, world } = await started();
+    const { leader } = cluster;
+    const writer = await cluster.finish(cluster.connect([leader], 30_000));
+    world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS / 4 };
+    await cluster.finish(writer.kv.put('large', new Uint8Array(LARGE_BYTES)));
+    for (const { id } of world.nodes)
+      expect(world.network.sentBytes(leader.id, id, 'main')).toBeLessThan(1.2 * LARGE_BYTES);
+  });
+
+  it.each([
+    ['were always punctual', false],
+    ['have been punctual again for 20 s', true],
+  ])('replaces a leader that is cut off as quickly as ever, on links that %s', async (_, wereFull) => {
+    const { cluster, fillLinks, failover } = await started();
+    if (wereFull) await fillLinks();
+    await cluster.pass(20_000);
+    const { stepDownMs, replacedMs } = await failover();
+    expect(stepDownMs).toBeLessThan(ELECTION_TIMEOUT_MS + 20);
+    expect(replacedMs).toBeLessThan(2 * ELECTION_TIMEOUT_MS + VOTING_MS);
+  });
+
+  it('replaces a leader that is cut off on full links within six election timeouts', async () => {
+    const { fillLinks, failover } = await started();
+    await fillLinks();
+    expect((await failover()).replacedMs).toBeLessThan(6 * ELECTION_TIMEOUT_MS + VOTING_MS);
+  });
+
+  it('replaces a leader that is killed on full links at once', async () => {
+    const { cluster, world, fillLinks } = await started();
+    await fillLinks();
+    cluster.leader.crash({ peersLearn: true });
+    const hasLeader = () => world.nodes.some(({ incarnation }) => incarnation?.isLeader === true);
+    expect(await world.runUntil(world.nowMs + VOTING_MS, hasLeader)).toBe(true);
+  });
+});
