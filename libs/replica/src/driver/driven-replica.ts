@@ -178,8 +178,9 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
       onPeerUp: (peer) => driver.onPeerChange(peer, true),
       onPeerDown: (peer) => driver.onPeerChange(peer, false),
       onTransfer: (peer, channel) => {
-        if (channel === 'bulk') driver.parts.snapshots.transferring(peer);
-        else driver.enqueue({ type: 'requested', input: { type: 'peerTransferring', peer } });
+        if (channel === 'bulk') return driver.parts.snapshots.transferring(peer);
+        driver.parts.own.transferring();
+        driver.enqueue({ type: 'requested', input: { type: 'peerTransferring', peer } });
       },
     });
     driver.parts.roster.open();

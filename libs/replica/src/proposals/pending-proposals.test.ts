@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { PendingProposals } from './pending-proposals.js';
+
+const TIMEOUT_MS = 10_000;
+const LARGE_BYTES = 512_000;
+
+it.each([
+  { byteCount: LARGE_BYTES, transferMs: 0, endMs: 10_000 },
+  { byteCount: LARGE_BYTES, transferMs: 17_000, endMs: 27_000 },
+  { byteCount: LARGE_BYTES, transferMs: Infinity, endMs: 42_000 },
+  { byteCount: 1_600, transferMs: Infinity, endMs: 10_100 },
+])('gives up $byteCount bytes after $endMs ms if transfers last $transferMs ms', ({ byteCount, transferMs, endMs }) => {
+  const pending = new PendingProposals(TIMEOUT_MS);
+  const failures = [];
+  let nowMs = 0;
+  pending.add({
+    sequence: 1,
+    count: 1,
+    envelope: new Uint8Array(byteCount),
+    startedAtMs: 0,
+    route: { leaderId: 'n2', term: 1 },
+    unknownAfterMs: Infinity,
+    reject: ({ code }) => failures.push([code, nowMs]),
+  });
+  for (; nowMs < 60_000; nowMs += 100) {
+    if (nowMs <= transferMs) pending.transferring(nowMs);
+    if (nowMs >= pending.nextDeadlineMs()) pending.expire(nowMs);
+  }
+  expect(failures).toEqual([['OUTCOME_UNKNOWN', endMs]]);
+});
