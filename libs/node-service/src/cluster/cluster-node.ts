@@ -161,11 +161,12 @@ export class ClusterNode {
     this.reclaimer = new HistoryReclaimer({ clock, machine, replica: this.replica });
     this.rest = new Rest({ clock, machine, replica: this.replica }, settings.rest);
     events.onPersisted(({ byteCount }) => this.rest.logGrew(byteCount));
+    const place = placeAmongPeers(settings);
     this.periodicCheckpoints = new PeriodicCheckpoints({
       clock,
       replica: this.replica,
       progress: () => ({ checkpointIndex: this.replica.status().checkpointIndex, revision: machine.revision }),
-      place: placeAmongPeers(settings),
+      place,
     });
     this.storeFailures = new StoreFailures(events, clock);
     this.writeTest = new WriteTest({ ...shared, store: stores.identity });
@@ -174,7 +175,7 @@ export class ClusterNode {
     this.unreadableSecrets = new UnreadableSecrets(machine, sealer, clock);
     this.followerCheck = new FollowerCheck({ ...shared, logger, electionTimeoutMs: settings.electionTimeoutMs });
     const { verifier } = stores;
-    const scrub = { clock, replica: this.replica, logger, intervalMs: settings.verifyIntervalMs };
+    const scrub = { clock, replica: this.replica, logger, intervalMs: settings.verifyIntervalMs, place };
     this.scrubber = verifier === null ? null : new StoreScrubber({ ...scrub, verifier });
   }
 

@@ -8,7 +8,13 @@ import {
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import type { PartLogger } from '../ports/loggers.js';
-import { SCRUB_PAUSE_FACTOR, SCRUB_PAUSE_MAX_MS, SCRUB_ROWS_PER_PAUSE, StoreScrubber } from './store-scrubber.js';
+import {
+  SCRUB_PAGE_BYTES,
+  SCRUB_PAUSE_FACTOR,
+  SCRUB_PAUSE_MAX_MS,
+  SCRUB_ROWS_PER_PAUSE,
+  StoreScrubber,
+} from './store-scrubber.js';
 
 const INTERVAL_MS = 30_000;
 const PAGE_MS = 4;
@@ -18,7 +24,12 @@ const DAMAGE = new LogStoreError('corrupt', 'log_batch: row 7');
 type Step = 'page' | VerifiedPage | LogStoreError;
 
 /** A store whose pages take `pageMs` each; every pass goes through the same steps. */
-function scrubbed({ steps, pageMs = PAGE_MS, intervalMs = INTERVAL_MS }: ScrubbedOptions) {
+function scrubbed({
+  steps,
+  pageMs = PAGE_MS,
+  intervalMs = INTERVAL_MS,
+  place = { number: 0, of: 1 },
+}: ScrubbedOptions) {
   const clock = new VirtualClock();
   const state = { phase: 'running' as ReplicaPhase, openPasses: 0, begunPasses: 0, found: [] as Error[], logged: 0 };
   const verifier: StoreVerifier = {
@@ -48,6 +59,7 @@ function scrubbed({ steps, pageMs = PAGE_MS, intervalMs = INTERVAL_MS }: Scrubbe
     // Only these are called.
     logger: { error: log, info: log } as unknown as PartLogger,
     intervalMs,
+    place,
   });
   scrubber.start();
   return { clock, scrubber, state };
@@ -57,6 +69,7 @@ type ScrubbedOptions = {
   readonly steps: () => readonly Step[];
   readonly pageMs?: number;
   readonly intervalMs?: number;
+  readonly place?: { number: number; of: number };
 };
 
 const pages = (count: number): (() => readonly Step[]) => {
@@ -82,6 +95,31 @@ describe('the look for damage in the store', () => {
     await clock.advance(INTERVAL_MS + 3 * 2 * SCRUB_PAUSE_MAX_MS);
     expect(scrubber.verifiedPages).toBe(3);
     scrubber.stop();
+  });
+
+  it.each([SCRUB_PAGE_BYTES, 4 * SCRUB_PAGE_BYTES])(
+    'takes a tenth of a link of 1 Mbit/s with pages of %i bytes',
+    async (byteCount) => {
+      const pageMs = byteCount / 125;
+      const { clock, scrubber } = scrubbed({
+        steps: () => Array.from({ length: 20 }, () => ({ ...PAGE, byteCount })),
+        pageMs,
+      });
+      await clock.advance(INTERVAL_MS + 100 * pageMs);
+      expect(scrubber.verifiedPages).toBe(10);
+      scrubber.stop();
+    },
+  );
+
+  it('takes turns with the nodes that started at the same time', async () => {
+    const nodes = [0, 1, 2].map((number) => scrubbed({ steps: pages(1), place: { number, of: 3 } }));
+    const begunPasses = [];
+    for (let turn = 0; turn < 4; turn += 1) {
+      for (const { clock } of nodes) await clock.advance(INTERVAL_MS / 3 + PAUSED_PAGE_MS);
+      begunPasses.push(nodes.map(({ state }) => state.begunPasses).join(''));
+    }
+    expect(begunPasses).toEqual(['100', '110', '111', '211']);
+    for (const { scrubber } of nodes) scrubber.stop();
   });
 
   it('gives a page of many rows the pause that its work is worth', async () => {

@@ -21,6 +21,8 @@ export const SCRUB_PAUSE_FACTOR = 49;
  */
 export const SCRUB_PAUSE_MAX_MS = 2_000;
 export const SCRUB_ROWS_PER_PAUSE = 50_000;
+/** A full page may have waited for a narrow link to the database. The scrub takes at most a tenth of that link. */
+const FULL_PAGE_PAUSE_FACTOR = 9;
 /** A store that counts its statements gets this many per interval, and at least one per `MAX_STATEMENT_PAUSE_MS`. */
 const STATEMENTS_PER_INTERVAL = 15;
 const MAX_STATEMENT_PAUSE_MS = 2_000;
@@ -34,6 +36,8 @@ export type StoreScrubberOptions = {
   readonly logger: PartLogger;
   /** The time from the end of one pass to the start of the next. 0 turns scrubbing off. */
   readonly intervalMs: number;
+  /** Nodes that start together scrub in turn, so that their links are not all busy at once. */
+  readonly place: { readonly number: number; readonly of: number };
 };
 
 /**
@@ -84,8 +88,9 @@ export class StoreScrubber {
   }
 
   private async run(): Promise<void> {
-    for (;;) {
-      await this.pause(this.options.intervalMs);
+    const { intervalMs, place } = this.options;
+    for (let pauseMs = (intervalMs * (place.number + 1)) / place.of; ; pauseMs = intervalMs) {
+      await this.pause(pauseMs);
       if (this.isStopped) return;
       // In any other phase the store is not in use, or is known to be lost.
       if (this.options.replica.status().phase === 'running') await this.pass();
@@ -117,9 +122,11 @@ export class StoreScrubber {
     if (done === true) return false;
     this.pages += 1;
     const maxPauseMs = SCRUB_PAUSE_MAX_MS * Math.max(1, value.rowCount / SCRUB_ROWS_PER_PAUSE);
-    const pauseMs = Math.min(maxPauseMs, (clock.nowMs() - startedAtMs) * SCRUB_PAUSE_FACTOR);
+    const tookMs = clock.nowMs() - startedAtMs;
+    const pauseMs = Math.min(maxPauseMs, tookMs * SCRUB_PAUSE_FACTOR);
+    const linkPauseMs = value.byteCount >= SCRUB_PAGE_BYTES ? tookMs * FULL_PAGE_PAUSE_FACTOR : 0;
     const statementPauseMs = Math.min(MAX_STATEMENT_PAUSE_MS, intervalMs / STATEMENTS_PER_INTERVAL);
-    await this.pause(Math.max(pauseMs, (value.statementCount ?? 0) * statementPauseMs));
+    await this.pause(Math.max(pauseMs, linkPauseMs, (value.statementCount ?? 0) * statementPauseMs));
     return true;
   }
 

@@ -145,12 +145,11 @@ export async function readRowBefore(client: ClientBase, index: number): Promise<
  * @throws LogStoreError corrupt
  */
 export async function readPageAfter(client: ClientBase, index: number, maxBytes: number): Promise<LogRow[]> {
-  const { rows } = await client.query<BatchColumns>({
-    name: 'latchkey-bounded-page-1',
-    text: boundedPage({ after: '$1', maxBytes: '$2' }),
-    values: [index, maxBytes],
-  });
-  return rows.map(rowFrom);
+  const copied = await copyOut(client, boundedPage({ after: `${index}`, maxBytes: `${maxBytes}` }), 2 * maxBytes);
+  const tuples = new CopiedTuples(copied, BATCH_TABLE);
+  const rows: LogRow[] = [];
+  while (tuples.next(COLUMN_COUNT)) rows.push(copiedRow(tuples));
+  return rows;
 }
 
 /** @throws LogStoreError corrupt; fenced when the store was claimed since `epoch`, unless that is null */
