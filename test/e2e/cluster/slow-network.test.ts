@@ -37,6 +37,16 @@ it('connects in three round trips after those of TCP: the upgrade, the login and
   expect(link.roundTrips[0]).toBe(3);
 });
 
+it('keeps its connection through an upload whose first 32 KiB take longer than a probe', async () => {
+  const link = await slowLinkTo(port, {});
+  await using client = await connect({ endpoints: [link.url] });
+  const reasons: string[] = [];
+  client.on('disconnected', ({ reason }) => reasons.push(reason));
+  link.bytesPerMs = 12;
+  await client.kv.put('slow-upload', new Uint8Array(40 * 1024));
+  expect(reasons).toEqual([]);
+});
+
 it('connects after a single slow look-up', async () => {
   const hosts = slowResolver(1_500);
   await using _client = await connect({ endpoints: [`http://sdk.test:${port}`] });

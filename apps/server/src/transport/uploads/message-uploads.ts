@@ -23,17 +23,23 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
     const sender = { socket, pause: () => pauseInput(webSocket), refuse: () => webSocket.terminate() };
     let reservation: Reservation | null = null;
     let pongs: NodeJS.Timeout | undefined;
+    const pong = (): void => {
+      if (webSocket.bufferedAmount === 0) webSocket.pong();
+    };
     // Both listeners come after those of the libraries, which have taken the chunk or the message by then.
     socket.on('data', () => {
       if (reservation !== null) return;
       const { receivedBytes, totalBytes = engine.opts.maxHttpBufferSize ?? 0 } = partialMessageOf(webSocket);
-      if (receivedBytes <= SMALL_UPLOAD_BYTES || socket.destroyed) return;
+      if (receivedBytes === 0 || totalBytes <= SMALL_UPLOAD_BYTES || socket.destroyed) return;
+      // On a narrow link, the first part alone can take too long.
+      pong();
+      if (receivedBytes <= SMALL_UPLOAD_BYTES) return;
       reservation = limit.poolOf(slotOf(request, connectionOf())).reserve(sender, totalBytes);
       let { bytesRead } = socket;
       pongs = setInterval(() => {
         const isStuck = !webSocket.isPaused && socket.bytesRead === bytesRead;
         bytesRead = socket.bytesRead;
-        if (!isStuck && webSocket.bufferedAmount === 0) webSocket.pong();
+        if (!isStuck) pong();
       }, PONG_INTERVAL_MS).unref();
     });
     webSocket.on('message', () => {
