@@ -81,9 +81,15 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
   it('sends a large entry once if other traffic leaves a quarter of a narrow link', async () => {
     const { cluster, world } = await started();
     const { leader } = cluster;
-    const writer = await cluster.finish(cluster.connect([leader], 30_000));
+    cluster.clientLinks = { announcing: 1 };
+    const writer = await cluster.finish(cluster.connect(world.nodes, 30_000));
+    await cluster.finish(writer.kv.put('first', 'moves the client to the leader'));
+    await cluster.pass(1_000);
     world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS / 4 };
-    await cluster.finish(writer.kv.put('large', new Uint8Array(LARGE_BYTES)));
+    const written = writer.kv.put('large', new Uint8Array(LARGE_BYTES));
+    await cluster.pass(100);
+    // The node refuses this read again and again, because its heartbeats wait behind the entry.
+    await cluster.finish(Promise.all([written, writer.kv.get('first')]));
     for (const { id } of world.nodes)
       expect(world.network.sentBytes(leader.id, id, 'main')).toBeLessThan(1.2 * LARGE_BYTES);
   });

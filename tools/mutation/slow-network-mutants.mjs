@@ -103,6 +103,14 @@ export const SLOW_NETWORK_MUTANTS = [
     tests: fullLinks('a quarter of a narrow link'),
   },
   {
+    id: 'busy-leader-left',
+    breaks: 'a client abandons the leader that is replicating its large write',
+    file: 'apps/sdk/src/client-core.ts',
+    find: 'isWithLeader: () => this.#connection.isWithLeader,',
+    replace: '',
+    tests: fullLinks('a quarter of a narrow link'),
+  },
+  {
     id: 'chunk-in-flight-repeated',
     breaks: 'copies of chunks fill a narrow link',
     file: 'libs/replica/src/snapshots/snapshot-transfers.ts',

@@ -88,6 +88,7 @@ export class ClientCore {
       sessionNeeded,
       sessionRefused: (session) => this.sessions.refused(session),
       whyUnanswered,
+      isWithLeader: () => this.#connection.isWithLeader,
       nodeUseless: (reason) => this.#connection.failOver(reason),
     });
     this.watches = new WatchHub(this.requests, clock, (reason) => this.#historyChanged(reason));

@@ -9,6 +9,8 @@ import type { Random } from '../world/random.js';
 import type { ClientMachine } from './client-machine.js';
 
 export type ClientNetworkRates = {
+  /** Default: `ANNOUNCING_SHARE`. */
+  readonly announcing?: number;
   /** The probability, per frame, that the connection breaks. */
   readonly loss: number;
   /** The probability that a request frame is delayed, possibly until after its client has timed out. */
@@ -88,7 +90,7 @@ class SimulatedConnection implements Connection, ClientLink, ConnectedClient, Vi
     private readonly world: ClientNetworkWorld,
     private readonly ends: Ends,
   ) {
-    this.isAnnouncing = world.random.chance(ANNOUNCING_SHARE);
+    this.isAnnouncing = world.random.chance(world.rates().announcing ?? ANNOUNCING_SHARE);
     this.arrive('atNode', () => this.reachNode(), world.rates().connectMs);
   }
 

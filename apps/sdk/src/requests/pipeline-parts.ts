@@ -13,6 +13,8 @@ export type PipelineParts = {
   readonly sessionRefused: (session: string) => void;
   /** Why no node has responded, for the error of a request that times out. */
   readonly whyUnanswered?: () => string;
+  /** Whether the connected node has announced that it leads. */
+  readonly isWithLeader?: () => boolean;
   /** The connected node cannot serve. */
   readonly nodeUseless: (reason: string) => void;
 };

@@ -10,7 +10,7 @@ import { decideOnRefusal, unknownAfterRefusal } from './answer-decision.js';
 import { DelayedRetries } from './delayed-retries.js';
 import { DeadlineSweep } from './deadline-sweep.js';
 import { FollowUps } from './follow-ups.js';
-import { startStay, type Stay } from './forwarding-time.js';
+import { hasLargeInFlight, startStay, type Stay } from './forwarding-time.js';
 import { buildFrames } from './frame-builder.js';
 import { isOutsideWindow, mayUseReserve, needsLeader } from './operation-traits.js';
 import type { PendingRequest } from './pending-request.js';
@@ -299,6 +299,8 @@ export class RequestPipeline implements RequestPort {
     this.#stay ??= this.startStay(UNAVAILABLE_FAILOVER_MS);
     if (this.#stay() > 0) return;
     this.#stay = null;
+    // Another node would forward the large request to this one again. A leader that cannot serve steps down.
+    if (this.parts.isWithLeader?.() === true && hasLargeInFlight(this.#pending)) return;
     // Deferred until this frame has been read to its end, because leaving the node resends every pending request.
     this.parts.clock.defer(() => this.parts.nodeUseless(body.message));
   }
