@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { SimulatedNode } from './node/simulated-node.js';
 import { Cluster } from './test-support/cluster.js';
 import { Random } from './world/random.js';
 
@@ -17,10 +18,10 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
     const { world } = cluster;
     await cluster.pass(3_000 + random.between(0, 150));
     /** TCP delivers nothing until it has sent a lost packet again. All links at once are the worst case. */
-    const stall = async (stallMs, thenMs = random.between(200, 600)) => {
+    const stall = async (stallMs: number) => {
       for (const { id: from } of world.nodes)
         for (const { id: to } of world.nodes) world.network.clog({ from, to }, world.nowMs + stallMs);
-      await cluster.pass(stallMs + thenMs);
+      await cluster.pass(stallMs + random.between(200, 600));
     };
     const fillLinks = async () => {
       for (const stallMs of [350, 650, 1_050, 1_500, 2_000, 2_400]) await stall(stallMs);
@@ -34,11 +35,11 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
         cluster.block(leader, node);
         cluster.block(node, leader);
       }
-      const timeUntil = async (isReached) => {
+      const timeUntil = async (isReached: () => boolean) => {
         expect(await world.runUntil(startMs + 10_000, isReached)).toBe(true);
         return world.nowMs - startMs;
       };
-      const leads = (node) => node.incarnation?.isLeader === true;
+      const leads = (node: SimulatedNode) => node.incarnation?.isLeader === true;
       const stepDownMs = await timeUntil(() => !leads(leader));
       return { stepDownMs, replacedMs: await timeUntil(() => world.nodes.some(leads)) };
     };

@@ -12,14 +12,14 @@ import {
 } from '../test-support/raft-builders.js';
 
 /** Ticks at every deadline on the way, as a process that is not paused does. */
-function wait(node, ms) {
+function wait(node: LoneNode, ms: number) {
   const endMs = node.nowMs + ms;
   while (node.nextDeadlineMs <= endMs) node.timeout();
   node.nowMs = endMs;
 }
 
 /** A follower of N2 whose heartbeats came after these silences. */
-function followerAfter(...silences) {
+function followerAfter(...silences: number[]) {
   const node = new LoneNode({ hardState: hardState(1) });
   for (const silenceMs of [0, ...silences]) {
     wait(node, silenceMs);
@@ -28,14 +28,14 @@ function followerAfter(...silences) {
   return node;
 }
 
-function grantsPreVote(node, candidate = N3, term = node.status.currentTerm + 1) {
+function grantsPreVote(node: LoneNode, candidate = N3, term: number = node.status.currentTerm + 1) {
   node.takeSent();
   node.receive(candidate, preVoteRequest({ term }));
-  return node.takeSentTo(candidate).at(-1).voteGranted;
+  return node.takeSentTo(candidate).some((message) => message.type === 'preVoteResponse' && message.voteGranted);
 }
 
 /** For how many election timeouts from now the follower refuses to help replace its leader. */
-function loyalty(node) {
+function loyalty(node: LoneNode) {
   const startMs = node.nowMs;
   while (!grantsPreVote(node)) wait(node, T / 10);
   return (node.nowMs - startMs) / T;
@@ -101,7 +101,7 @@ describe('a follower that times out in the middle of a large message', () => {
 
 describe("a leader's patience", () => {
   /** N3 was silent for a while, and then all are. Returns after how many election timeouts the leader steps down. */
-  function timeoutsToStepDown(disturb) {
+  function timeoutsToStepDown(disturb: (node: LoneNode) => unknown) {
     const node = new LoneNode();
     node.becomeLeader();
     node.receive(N3, appendAccepted(1, 1));

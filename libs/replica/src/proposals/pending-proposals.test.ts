@@ -1,3 +1,4 @@
+import { nodeId, term } from '@latchkey/raft';
 import { expect, it } from 'vitest';
 import { PendingProposals } from './pending-proposals.js';
 
@@ -11,20 +12,27 @@ it.each([
   { byteCount: 1_600, transferMs: Infinity, endMs: 10_100 },
 ])('gives up $byteCount bytes after $endMs ms if transfers last $transferMs ms', ({ byteCount, transferMs, endMs }) => {
   const pending = new PendingProposals(TIMEOUT_MS);
-  const failures = [];
+  const failures: unknown[] = [];
   let nowMs = 0;
   pending.add({
     sequence: 1,
     count: 1,
     envelope: new Uint8Array(byteCount),
     startedAtMs: 0,
-    route: { leaderId: 'n2', term: 1 },
+    waitingSinceMs: 0,
+    route: { leaderId: nodeId('n2'), term: term(1) },
+    isForwarded: false,
+    appendedIndex: 0,
+    refusedInTerm: 0,
+    settled: false,
+    canWait: null,
+    resolve: () => undefined,
     unknownAfterMs: Infinity,
-    reject: ({ code }) => failures.push([code, nowMs]),
+    reject: (error) => failures.push([error, nowMs]),
   });
   for (; nowMs < 60_000; nowMs += 100) {
     if (nowMs <= transferMs) pending.transferring(nowMs);
     if (nowMs >= pending.nextDeadlineMs()) pending.expire(nowMs);
   }
-  expect(failures).toEqual([['OUTCOME_UNKNOWN', endMs]]);
+  expect(failures).toEqual([[expect.objectContaining({ code: 'OUTCOME_UNKNOWN' }), endMs]]);
 });
