@@ -18,7 +18,7 @@ const MAX_EXTRA_TIMEOUTS = 4;
 const FADING_MS = 8;
 
 /**
- * The wait for a peer that should be heard at every heartbeat is over. One silence adds at most one election timeout,
+ * A peer that should be heard at every heartbeat has been silent since `heardAtMs`. One call adds at most one election timeout,
  * because it may only have been a pause of the peer's process. A pause of this process adds nothing.
  */
 export function noteSilence(state: RaftState, heardAtMs: number): void {

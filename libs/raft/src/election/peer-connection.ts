@@ -3,7 +3,7 @@ import { sendEmptyAppend } from '../replication/append-sender.js';
 import { scheduleFastElection } from './election-timer.js';
 import type { NodeId } from '../ids.js';
 import type { Progress } from '../replication/progress.js';
-import { notePeerHeard } from './quorum-check.js';
+import { notePeerTransferring } from './quorum-check.js';
 import type { RaftState } from '../raft-state.js';
 import { confirmerLost } from '../reads.js';
 import { forgetLeader } from './roles.js';
@@ -47,7 +47,7 @@ export function handlePeerUp(state: RaftState, peer: NodeId): void {
  */
 export function handlePeerTransferring(state: RaftState, peer: NodeId): void {
   const progress = state.leader?.progress.get(peer);
-  if (progress !== undefined) notePeerHeard(state, progress);
+  if (progress !== undefined) notePeerTransferring(state, progress);
   // A follower that has timed out would otherwise support an election until the whole message has arrived.
   if (state.heardLeaderId === peer) followLeader(state, peer);
 }

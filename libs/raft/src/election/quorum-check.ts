@@ -22,9 +22,15 @@ export function checkQuorum(state: RaftState, leader: LeaderState): void {
   becomeFollower(state, null);
 }
 
-/** The peer has responded, or a message to or from it has made progress. */
-export function notePeerHeard(state: RaftState, progress: Progress): void {
+export function notePeerResponded(state: RaftState, progress: Progress): void {
   // A peer that is probed may have been away, which says nothing about its link.
   if (progress.state !== 'probe') noteSilence(state, progress.heardAtMs);
+  progress.respondedAtMs = state.nowMs;
+  progress.heardAtMs = state.nowMs;
+}
+
+/** The responses that wait behind the transfer are late, however steady it is so far. */
+export function notePeerTransferring(state: RaftState, progress: Progress): void {
+  noteSilence(state, progress.respondedAtMs);
   progress.heardAtMs = state.nowMs;
 }

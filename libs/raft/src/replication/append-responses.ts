@@ -2,7 +2,7 @@ import { sendNewEntries } from './append-sender.js';
 import { advanceLeaderCommit, announceCommit } from './commit.js';
 import { logIndex, type LogIndex, type NodeId } from '../ids.js';
 import { continueTransfer } from '../election/leadership-transfer.js';
-import { notePeerHeard } from '../election/quorum-check.js';
+import { notePeerResponded } from '../election/quorum-check.js';
 import { settleMembership } from '../membership/membership-change.js';
 import type { RaftMessage } from '../messages.js';
 import type { Progress } from './progress.js';
@@ -70,7 +70,7 @@ function recordResponse(state: RaftState, from: NodeId, response: AppendAccepted
   if (state.leader === null || response.term !== state.currentTerm) return null;
   const progress = state.leader.progress.get(from);
   if (progress === undefined || response.confirmRound < progress.firstValidRound) return null;
-  notePeerHeard(state, progress);
+  notePeerResponded(state, progress);
   progress.confirmedRound = Math.max(progress.confirmedRound, confirmedBy(response, state.leader));
   return progress;
 }

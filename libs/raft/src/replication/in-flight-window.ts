@@ -2,7 +2,7 @@ import type { LogIndex } from '../ids.js';
 
 export type InFlightLimits = { readonly maxAppends: number; readonly maxBytes: number };
 
-type SentAppend = { readonly lastIndex: LogIndex; readonly sizeBytes: number };
+export type SentAppend = { readonly lastIndex: LogIndex; readonly sizeBytes: number };
 
 /**
  * Flow control: the unacknowledged appends in flight to one peer. Empty appends are not counted; losing one is

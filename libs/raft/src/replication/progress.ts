@@ -1,5 +1,5 @@
 import { logIndex, type LogIndex, type NodeId } from '../ids.js';
-import { InFlightWindow, type InFlightLimits } from './in-flight-window.js';
+import { InFlightWindow, type InFlightLimits, type SentAppend } from './in-flight-window.js';
 import type { LogPosition } from '../log/snapshot-meta.js';
 
 /**
@@ -26,6 +26,8 @@ export class Progress {
   /** Whether read rounds ask this peer first: it has just accepted a probe, or helped complete the last round. */
   isQuickToConfirm = false;
   /** When the peer last answered an append of this term. */
+  respondedAtMs: number;
+  /** The same, or when a large message to or from the peer last made progress. */
   heardAtMs: number;
   /** When the peer was last sent an append. Any append counts as a heartbeat, and postpones the next one. */
   sentAtMs: number;
@@ -50,6 +52,8 @@ export class Progress {
   private timedIndex = Infinity;
   private timedSinceMs = 0;
   private hasUnansweredProbe = false;
+  /** The entries that the unanswered probe carries. */
+  private probed: SentAppend | null = null;
 
   constructor(
     readonly peer: NodeId,
@@ -62,6 +66,7 @@ export class Progress {
   ) {
     this.nextIndex = start.nextIndex;
     this.firstValidRound = start.firstValidRound ?? 0;
+    this.respondedAtMs = start.nowMs;
     this.heardAtMs = start.nowMs;
     this.sentAtMs = -Infinity;
     this.inFlight = new InFlightWindow(start.limits);
@@ -72,9 +77,10 @@ export class Progress {
     return this.state === 'replicate' && !this.inFlight.isFull;
   }
 
-  sentEntries(append: { readonly lastIndex: LogIndex; readonly sizeBytes: number }): void {
+  sentEntries(append: SentAppend): void {
     if (this.state === 'probe') {
       this.hasUnansweredProbe = true;
+      this.probed = append;
       return;
     }
     if (this.timedIndex === Infinity) {
@@ -97,6 +103,8 @@ export class Progress {
       this.state = 'replicate';
       this.hasUnansweredProbe = false;
       this.isQuickToConfirm = true;
+      // A heartbeat is answered before the probe's entries are written. They are in flight, and must not be sent again.
+      if (this.probed !== null && this.probed.lastIndex > this.matchIndex) this.sentEntries(this.probed);
     }
     this.nextIndex = logIndex(Math.max(this.nextIndex, this.matchIndex + 1));
     this.inFlight.release(this.matchIndex);
@@ -141,6 +149,7 @@ export class Progress {
     this.pendingSnapshot = null;
     this.snapshotBusyUntilMs = -Infinity;
     this.hasUnansweredProbe = false;
+    this.probed = null;
     this.inFlight.clear();
     this.timedIndex = Infinity;
     this.lastAppendMs = 0;
