@@ -64,6 +64,9 @@ export class OutgoingSnapshot {
   private heardAtMs: number;
   private retransmitAtMs = Infinity;
   private retransmitDelayMs: number;
+  private sentAtMs = Infinity;
+  /** A chunk has been seen crossing for longer than the shortest retransmission delay. Such a link also stalls. */
+  private isLinkSlow = false;
   private storeCall: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: OutgoingSnapshotOptions) {
@@ -137,8 +140,9 @@ export class OutgoingSnapshot {
   /** A chunk is still crossing a narrow link, where a copy would only delay the next ones. */
   transferring(): void {
     if (this.isEnded) return;
-    this.restartRetransmitTimer();
     this.heardAtMs = this.options.clock.nowMs();
+    if (this.heardAtMs - this.sentAtMs >= this.options.timing.retransmitMinMs) this.isLinkSlow = true;
+    this.restartRetransmitTimer();
     // Copies that the peer keeps ignoring are no progress.
     if (this.retransmitDelayMs < this.options.timing.retransmitMaxMs) this.progressAtMs = this.heardAtMs;
   }
@@ -237,12 +241,14 @@ export class OutgoingSnapshot {
 
   private send(chunk: SnapshotChunk): void {
     this.nextToSend = chunk.sequence + 1;
+    this.sentAtMs = this.options.clock.nowMs();
     this.restartRetransmitTimer();
     this.options.calls.send(this.options.to, chunk);
   }
 
   private restartRetransmitTimer(): void {
-    this.retransmitAtMs = this.options.clock.nowMs() + this.retransmitDelayMs;
+    const { clock, timing } = this.options;
+    this.retransmitAtMs = clock.nowMs() + (this.isLinkSlow ? timing.retransmitMaxMs : this.retransmitDelayMs);
   }
 
   /** Called only with more than one chunk buffered or all rows read, so that `isLast` is known. */
