@@ -196,11 +196,16 @@ export class ClusterNode {
   /** The leader as clients are told: none while this node is behind, because they leave a node without one. */
   get servingLeaderId(): NodeId | null {
     if (this.rescue !== null) return this.parts.settings.nodeId;
-    return this.isBehind ? null : this.leaderId;
+    return this.announced(this.leaderId);
+  }
+
+  /** A node that was behind may be elected. Its clients would leave it only to have their requests forwarded back. */
+  private announced(leaderId: NodeId | null): NodeId | null {
+    return this.isBehind && leaderId !== this.parts.settings.nodeId ? null : leaderId;
   }
 
   onServingLeaderChanged(listener: (leaderId: NodeId | null) => void): void {
-    this.onLeaderChanged((leaderId) => listener(this.isBehind ? null : leaderId));
+    this.onLeaderChanged((leaderId) => listener(this.announced(leaderId)));
     this.followerCheck.onChanged(() => listener(this.servingLeaderId));
   }
 
