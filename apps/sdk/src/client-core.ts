@@ -89,6 +89,7 @@ export class ClientCore {
       sessionRefused: (session) => this.sessions.refused(session),
       whyUnanswered,
       isWithLeader: () => this.#connection.isWithLeader,
+      isAboutToMove: () => this.#connection.isAboutToMove(),
       nodeUseless: (reason) => this.#connection.failOver(reason),
     });
     this.watches = new WatchHub(this.requests, clock, (reason) => this.#historyChanged(reason));
@@ -231,7 +232,7 @@ export class ClientCore {
       connector,
       clock,
       random,
-      awaitsAnswers: () => this.requests.awaitsAnswers,
+      awaitsAnswers: () => this.requests.hasInFlight,
       startStay: (usualMs) => this.requests.startStay(usualMs),
       listener: {
         connected: (endpoint) => this.#connected(endpoint),
@@ -384,7 +385,10 @@ export class ClientCore {
 
   /** The state of each endpoint that was tried, to explain a time-out. */
   describeEndpoints(): string {
-    const state = this.#connection.isLeaderless ? LEADERLESS : 'connected, but the request was not served';
+    const waiting = this.#probe.isTransferring
+      ? 'a large message is still crossing the link'
+      : 'the request was not served';
+    const state = this.#connection.isLeaderless ? LEADERLESS : `connected, but ${waiting}`;
     return this.#endpoints.describe(this.endpoint, state, this.#connection.attempts);
   }
 }

@@ -131,6 +131,11 @@ export class FailoverConnection {
     this.#leader.prefer();
   }
 
+  /** Like `preferLeader`, and returns whether a move is expected in a moment. */
+  isAboutToMove(): boolean {
+    return this.#leader.isAboutToMove();
+  }
+
   /** Call when the node is silent while requests are pending. If it is the leader, the client moves once another node reports a new one. */
   suspect(): void {
     this.#leader.suspect();

@@ -49,6 +49,8 @@ export class LeaderSeeker {
   #isSuspected = false;
   #candidate: Candidate | null = null;
   #delay: Timer | null = null;
+  /** Null until `isAboutToMove` is first asked about this node and leader. */
+  #expectedUntilMs: number | null = null;
 
   constructor(private readonly parts: LeaderSeekerParts) {}
 
@@ -60,6 +62,17 @@ export class LeaderSeeker {
     if (this.#prefersLeader) return;
     this.#prefersLeader = true;
     this.#probeNext();
+  }
+
+  /** Searches at once, and returns whether it is worth waiting for the result. It is not for long. */
+  isAboutToMove(): boolean {
+    const { clock, connectMs, endpoints } = this.parts;
+    if (endpoints.length === 1 || this.#isWithLeader()) return false;
+    this.#prefersLeader = true;
+    this.#probeNext();
+    if (this.#candidate?.move !== undefined) return true;
+    this.#expectedUntilMs ??= clock.nowMs() + MAX_MOVE_DELAY_MS + Math.min(2 * connectMs(), MAX_MOVE_DELAY_MS);
+    return clock.nowMs() < this.#expectedUntilMs && (this.#candidate !== null || this.#leaderId === null);
   }
 
   /**
@@ -94,6 +107,7 @@ export class LeaderSeeker {
     if (leaderId === this.#leaderId) return;
     this.#stopLooking();
     this.#skippedEndpoints.clear();
+    this.#expectedUntilMs = null;
     this.#leaderId = leaderId;
     if (!isChange) return this.#probeNext();
     const { clock, random } = this.parts;
@@ -106,6 +120,7 @@ export class LeaderSeeker {
     this.#stopLooking();
     this.#skippedEndpoints.clear();
     this.#connected = null;
+    this.#expectedUntilMs = null;
     this.#leaderId = null;
   }
 
@@ -177,6 +192,7 @@ export class LeaderSeeker {
     this.#candidate = null;
     this.#isSuspected = false;
     this.#connected = endpoint;
+    this.#expectedUntilMs = null;
     this.#leaderId = leaderId;
     this.parts.found(connection, reason);
     this.#probeNext();

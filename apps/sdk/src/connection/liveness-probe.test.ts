@@ -18,3 +18,29 @@ it.each([
   await clock.advance(10_000);
   expect([ask.mock.calls.length, dead.mock.calls.length]).toEqual([count, count]);
 });
+
+it.each([
+  { transferMs: 500, isTransferring: false, lateMs: 1_500 },
+  { transferMs: 2_000, isTransferring: true, lateMs: 2_500 },
+])(
+  'suspects a node $lateMs ms after a transfer of $transferMs ms stalls',
+  async ({ transferMs, isTransferring, lateMs }) => {
+    const clock = new VirtualClock({ isForSdk: true });
+    const startMs = clock.nowMs();
+    const lateAt: number[] = [];
+    const probe = new LivenessProbe({
+      clock,
+      traffic: () => 'requests',
+      receivedBytes: () => Math.min(clock.nowMs() - startMs, transferMs),
+      checked: () => undefined,
+      ask: () => undefined,
+      late: () => lateAt.push(clock.nowMs() - startMs - transferMs),
+      dead: () => undefined,
+    });
+    probe.start();
+    await clock.advance(transferMs);
+    expect(probe.isTransferring).toBe(isTransferring);
+    await clock.advance(10_000);
+    expect([lateAt, probe.isTransferring]).toEqual([[lateMs], false]);
+  },
+);

@@ -18,6 +18,8 @@ export const PROBE_DEAD_MS = 3_000;
  */
 const MAX_DOUBLINGS = 4;
 const CALM_MS = 5_000;
+/** A message is slow if this many checks have seen progress without a response. Such a link also stalls, so the limits double. */
+const SLOW_TRANSFER_CHECKS = 4;
 
 export type ProbedTraffic = 'none' | 'watches' | 'requests';
 
@@ -54,8 +56,14 @@ export class LivenessProbe {
    */
   #isResponseOwed = false;
   #receivedBytes = 0;
+  #transferChecks = 0;
 
   constructor(private readonly parts: LivenessProbeParts) {}
+
+  /** Whether a message has been crossing the link for a while, in either direction, and still makes progress. */
+  get isTransferring(): boolean {
+    return this.#transferChecks >= SLOW_TRANSFER_CHECKS && !this.#isLate;
+  }
 
   start(): void {
     this.stop();
@@ -69,7 +77,13 @@ export class LivenessProbe {
     this.#timer = null;
   }
 
+  /** Call for each whole message. */
   heard(): void {
+    this.#transferChecks = 0;
+    this.#alive();
+  }
+
+  #alive(): void {
     this.#silentMs = 0;
     this.#isAsked = false;
     this.#isResponseOwed = false;
@@ -88,7 +102,10 @@ export class LivenessProbe {
 
   #check(): void {
     const receivedBytes = this.parts.receivedBytes();
-    if (receivedBytes !== this.#receivedBytes) this.heard();
+    if (receivedBytes !== this.#receivedBytes) {
+      this.#transferChecks += 1;
+      this.#alive();
+    }
     this.#receivedBytes = receivedBytes;
     this.#silentMs += CHECK_INTERVAL_MS;
     if (this.#isAsked) return this.#awaitResponse();
@@ -96,6 +113,8 @@ export class LivenessProbe {
     this.#isResponseOwed = traffic === 'requests';
     this.#calmMs += CHECK_INTERVAL_MS;
     if (traffic !== 'requests' || this.#calmMs >= CALM_MS) this.#doublings = 0;
+    // Pings alone reach a client that only watches.
+    if (traffic !== 'requests') this.#transferChecks = 0;
     if (traffic === 'none') {
       this.heard();
       return;
@@ -110,7 +129,7 @@ export class LivenessProbe {
 
   #awaitResponse(): void {
     if (this.#silentMs >= PROBE_TIMEOUT_MS) this.#calmMs = 0;
-    const factor = 2 ** this.#doublings;
+    const factor = 2 ** Math.max(this.#doublings, this.#transferChecks >= SLOW_TRANSFER_CHECKS ? 1 : 0);
     if (this.#silentMs >= PROBE_DEAD_MS * factor) {
       this.stop();
       this.parts.dead();

@@ -7,8 +7,6 @@ const MS_PER_BYTE = 2 / 125;
 /** This part of a request's time-out is kept for passing over nodes that cannot serve. */
 const FAILOVER_MS = 10_000;
 const RECHECK_MS = 100;
-/** At 1 Mbit/s, such a request holds the others up for half a second. */
-const LARGE_BYTES = 64 * 1024;
 /** Their deadlines do not show what a delay costs: a hold can expire, a signal can abort, and others wait for the lock. */
 const LOCK_OPERATIONS: ReadonlySet<ClientRequest['op']> = new Set([
   'acquire',
@@ -37,10 +35,6 @@ export function startStay(clock: Clock, pending: Pending, requestTimeoutMs: numb
     return checkAtMs - nowMs;
   };
 }
-
-/** Whether the node is working on a request that is costly to send again. */
-export const hasLargeInFlight = (pending: Pending): boolean =>
-  pending.all().some(({ sent, bytes }) => sent && bytes >= LARGE_BYTES);
 
 function isUrgent({ deadlineMs, request }: PendingRequest, nowMs: number): boolean {
   return deadlineMs - nowMs < FAILOVER_MS || LOCK_OPERATIONS.has(request.op);

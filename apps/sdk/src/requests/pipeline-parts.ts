@@ -15,6 +15,8 @@ export type PipelineParts = {
   readonly whyUnanswered?: () => string;
   /** Whether the connected node has announced that it leads. */
   readonly isWithLeader?: () => boolean;
+  /** Looks for the leader, and returns whether the client expects to move there in a moment. */
+  readonly isAboutToMove?: () => boolean;
   /** The connected node cannot serve. */
   readonly nodeUseless: (reason: string) => void;
 };

@@ -10,8 +10,9 @@ import { decideOnRefusal, unknownAfterRefusal } from './answer-decision.js';
 import { DelayedRetries } from './delayed-retries.js';
 import { DeadlineSweep } from './deadline-sweep.js';
 import { FollowUps } from './follow-ups.js';
-import { hasLargeInFlight, startStay, type Stay } from './forwarding-time.js';
+import { startStay, type Stay } from './forwarding-time.js';
 import { buildFrames } from './frame-builder.js';
+import { LargeRequests } from './large-requests.js';
 import { isOutsideWindow, mayUseReserve, needsLeader } from './operation-traits.js';
 import type { PendingRequest } from './pending-request.js';
 import { abandonmentError, byId, cancelledError, isThrottled, isWrite, refusalError } from './pending-request.js';
@@ -63,16 +64,23 @@ export class RequestPipeline implements RequestPort {
   #refusal: LatchkeyError | null = null;
   #closed = false;
   readonly #deadlines: DeadlineSweep;
+  readonly #large: LargeRequests;
 
   constructor(private readonly parts: PipelineParts) {
     this.requestTimeoutMs = parts.requestTimeoutMs;
     this.#delayed = new DelayedRetries(parts.clock, parts.random, () => this.#retryDelayed());
     this.#deadlines = new DeadlineSweep(parts.clock, (nowMs) => this.#expire(nowMs));
+    this.#large = new LargeRequests(parts, this.#pending, () => this.#scheduleFlush());
   }
 
   /** Whether any request is waiting for a response. */
   get awaitsAnswers(): boolean {
     return this.#pending.size > 0;
+  }
+
+  /** Whether any of them has been sent on this connection. */
+  get hasInFlight(): boolean {
+    return this.#pending.all().some(({ sent }) => sent);
   }
 
   call<Request extends ClientRequest>(
@@ -169,6 +177,7 @@ export class RequestPipeline implements RequestPort {
   close(): void {
     this.#closed = true;
     this.#deadlines.stop();
+    this.#large.stop();
     this.#delayed.take();
     this.#connected = false;
     const unanswered = [...this.#pending.all(), ...this.#followUps.takeAll()];
@@ -234,6 +243,7 @@ export class RequestPipeline implements RequestPort {
     this.#outbox.push(pending);
     if (isOutsideWindow(pending.request)) this.#looksBeyondWindow = true;
     this.#deadlines.add(pending.deadlineMs);
+    this.#large.added(pending);
   }
 
   #cancel(pending: PendingRequest): void {
@@ -299,8 +309,8 @@ export class RequestPipeline implements RequestPort {
     this.#stay ??= this.startStay(UNAVAILABLE_FAILOVER_MS);
     if (this.#stay() > 0) return;
     this.#stay = null;
-    // Another node would forward the large request to this one again. A leader that cannot serve steps down.
-    if (this.parts.isWithLeader?.() === true && hasLargeInFlight(this.#pending)) return;
+    // A leader that cannot serve steps down.
+    if (this.#large.isAtLeader) return;
     // Deferred until this frame has been read to its end, because leaving the node resends every pending request.
     this.parts.clock.defer(() => this.parts.nodeUseless(body.message));
   }
@@ -324,6 +334,7 @@ export class RequestPipeline implements RequestPort {
     this.#flushDeferred = false;
     const outbox = this.#outbox;
     if (!this.#connected || (outbox.length === 0 && this.#followUps.size === 0)) return;
+    if (this.#large.awaitLeader()) return;
     const acknowledgedThrough = this.#advanceAcknowledged();
     if (this.#followUps.size > 0) for (const due of this.#followUps.takeDue(acknowledgedThrough)) this.#admit(due);
     const windowEnd = acknowledgedThrough + MAX_ID_WINDOW;

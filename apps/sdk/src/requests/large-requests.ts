@@ -1,0 +1,61 @@
+import type { Timer } from '../ports/clock.js';
+import type { PendingRequest } from './pending-request.js';
+import type { PipelineParts } from './pipeline-parts.js';
+import type { UnansweredRequests } from './unanswered-requests.js';
+
+/** At 1 Mbit/s, such a request holds the others up for half a second. */
+const LARGE_BYTES = 64 * 1024;
+const RECHECK_MS = 10;
+/** A client with a shorter time-out has no time to wait for the leader, nor to use a narrow link. */
+const MIN_TIMEOUT_MS = 5_000;
+
+/**
+ * Keeps a large request from being sent twice. Each copy becomes a log entry, and on narrow links the renewals of all
+ * clients wait behind them.
+ */
+export class LargeRequests {
+  #timer: Timer | null = null;
+  /** Those that have been answered are dropped at the next look. */
+  readonly #ids = new Set<number>();
+
+  constructor(
+    private readonly parts: PipelineParts,
+    private readonly pending: UnansweredRequests,
+    private readonly flush: () => void,
+  ) {}
+
+  added({ id, bytes }: PendingRequest): void {
+    if (bytes >= LARGE_BYTES) this.#ids.add(id);
+  }
+
+  /** Whether the leader is working on one. Another node would only forward it there again. */
+  get isAtLeader(): boolean {
+    return this.parts.isWithLeader?.() === true && this.#all().some(({ sent }) => sent);
+  }
+
+  /** Whether sending must wait, because a follower would forward one just before the client moves to the leader. */
+  awaitLeader(): boolean {
+    this.stop();
+    if (this.#ids.size === 0) return false;
+    const isUnsent = this.#all().some(({ sent, kind }) => !sent && kind === 'sessionWrite');
+    if (!isUnsent || this.parts.requestTimeoutMs < MIN_TIMEOUT_MS || this.parts.isAboutToMove?.() !== true)
+      return false;
+    this.#timer = this.parts.clock.setTimer(RECHECK_MS, this.flush);
+    return true;
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #all(): readonly PendingRequest[] {
+    const large: PendingRequest[] = [];
+    for (const id of this.#ids) {
+      const request = this.pending.get(id);
+      if (request === undefined) this.#ids.delete(id);
+      else large.push(request);
+    }
+    return large;
+  }
+}
