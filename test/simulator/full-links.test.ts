@@ -15,6 +15,7 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
   async function started() {
     const random = new Random(seed, 'stalls');
     const cluster = new Cluster(seed, 3);
+    cluster.clientLinks = { announcing: 1 };
     const { world } = cluster;
     await cluster.pass(3_000 + random.between(0, 150));
     /** TCP delivers nothing until it has sent a lost packet again. All links at once are the worst case. */
@@ -43,7 +44,11 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
       const stepDownMs = await timeUntil(() => !leads(leader));
       return { stepDownMs, replacedMs: await timeUntil(() => world.nodes.some(leads)) };
     };
-    return { cluster, world, random, stall, fillLinks, term, failover };
+    /** How often the busiest link has carried a large value. */
+    const copies = (channel: 'main' | 'bulk', nodes = world.nodes) =>
+      Math.max(...nodes.flatMap((from) => nodes.map((to) => world.network.sentBytes(from.id, to.id, channel)))) /
+      LARGE_BYTES;
+    return { cluster, world, random, copies, stall, fillLinks, term, failover };
   }
 
   it('keeps its leader and a lock while stalls grow to a quarter of the TTL', async () => {
@@ -66,7 +71,7 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
   });
 
   it('sends a large entry once over narrow links that stall', async () => {
-    const { cluster, world, stall, term } = await started();
+    const { cluster, world, stall, term, copies } = await started();
     const { leader } = cluster;
     const writer = await cluster.finish(cluster.connect([leader], 30_000));
     const before = term();
@@ -75,14 +80,11 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
     for (const stallMs of [350, 700, 1_100]) await stall(stallMs);
     await cluster.finish(written);
     expect(term()).toBe(before);
-    for (const { id } of world.nodes)
-      expect(world.network.sentBytes(leader.id, id, 'main')).toBeLessThan(1.2 * LARGE_BYTES);
+    expect(copies('main')).toBeCloseTo(1, 0);
   });
 
   it('sends a large entry once if other traffic leaves a quarter of a narrow link', async () => {
-    const { cluster, world } = await started();
-    const { leader } = cluster;
-    cluster.clientLinks = { announcing: 1 };
+    const { cluster, world, copies } = await started();
     const writer = await cluster.finish(cluster.connect(world.nodes, 30_000));
     await cluster.finish(writer.kv.put('first', 'moves the client to the leader'));
     await cluster.pass(1_000);
@@ -91,8 +93,78 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
     await cluster.pass(100);
     // The node refuses this read again and again, because its heartbeats wait behind the entry.
     await cluster.finish(Promise.all([written, writer.kv.get('first')]));
-    for (const { id } of world.nodes)
-      expect(world.network.sentBytes(leader.id, id, 'main')).toBeLessThan(1.2 * LARGE_BYTES);
+    expect(copies('main')).toBeCloseTo(1, 0);
+  });
+
+  it("sends a new client's large write once, whichever node it has connected to", async () => {
+    const { cluster, world, copies } = await started();
+    const { signal } = await cluster.finish((await cluster.finish(cluster.connect())).lock('held').acquire());
+    world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
+    for (const count of [1, 2, 3]) {
+      const writer = await cluster.finish(cluster.connect());
+      await cluster.finish(writer.kv.put('large', new Uint8Array(LARGE_BYTES)));
+      await cluster.pass(10_000);
+      expect([Math.floor(copies('main')), signal.aborted]).toEqual([count, false]);
+    }
+  });
+
+  it.each([true, false])(
+    'sends a large write once more if the leader dies (noticed at once: %s)',
+    async (peersLearn) => {
+      const { cluster, world, random, copies } = await started();
+      const writer = await cluster.finish(cluster.connect(world.nodes, 30_000));
+      world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
+      const written = writer.kv.put('large', new Uint8Array(LARGE_BYTES));
+      await cluster.pass(random.between(2_600, 4_000));
+      const { leader } = cluster;
+      const others = world.nodes.filter((node) => node !== leader);
+      leader.crash({ peersLearn });
+      for (const node of others) cluster.block(leader, node);
+      await world.runUntil(world.nowMs + 10_000, () =>
+        others.some(({ incarnation }) => incarnation?.isLeader === true),
+      );
+      // It was behind as a follower, and its clients would leave it if it still said so.
+      expect(cluster.leader.incarnation?.service.node.servingLeaderId).toBe(cluster.leader.id);
+      await cluster.finish(written);
+      await cluster.pass(10_000);
+      expect(copies('main', others)).toBeCloseTo(1, 0);
+    },
+  );
+
+  it('sends a snapshot once over a narrow link that stalls', async () => {
+    const { cluster, world, stall, copies } = await started();
+    const client = await cluster.finish(cluster.connect());
+    const { leader } = cluster;
+    const follower = world.nodes.find((node) => node !== leader) ?? expect.fail('no follower');
+    follower.crash({ peersLearn: true });
+    for (const key of ['a', 'b']) await cluster.finish(client.kv.put(key, new Uint8Array(LARGE_BYTES)));
+    const { lastIndex } = leader.disk.image;
+    while (leader.disk.image.base.index < lastIndex) {
+      await cluster.finish(client.kv.put('small', 'value'));
+      await cluster.pass(1_000);
+    }
+    world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
+    follower.start();
+    await cluster.pass(1_500);
+    for (const stallMs of [350, 700, 1_100, 1_100, 1_100]) await stall(stallMs);
+    await cluster.pass(20_000);
+    expect(follower.disk.image.lastIndex).toBeGreaterThanOrEqual(lastIndex);
+    expect(copies('bulk')).toBeCloseTo(2, 1);
+  });
+
+  it('keeps its leader when a steady transfer stalls without warning', async () => {
+    const { cluster, world, term } = await started();
+    const { leader } = cluster;
+    const [gone, last] = world.nodes.filter((node) => node !== leader);
+    const writer = await cluster.finish(cluster.connect([leader]));
+    const before = term();
+    gone?.crash({ peersLearn: true });
+    world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
+    const written = writer.kv.put('large', new Uint8Array(LARGE_BYTES));
+    await cluster.pass(1_000);
+    world.network.clog({ from: leader.id, to: last?.id ?? expect.fail('no follower') }, world.nowMs + 2_000);
+    await cluster.finish(written);
+    expect(term()).toBe(before);
   });
 
   it.each([
