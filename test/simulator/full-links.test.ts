@@ -24,9 +24,6 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
         for (const { id: to } of world.nodes) world.network.clog({ from, to }, world.nowMs + stallMs);
       await cluster.pass(stallMs + random.between(200, 600));
     };
-    const fillLinks = async () => {
-      for (const stallMs of [350, 650, 1_050, 1_500, 2_000, 2_400]) await stall(stallMs);
-    };
     const term = () => Math.max(...world.nodes.map(({ disk }) => disk.image.hardState.currentTerm));
     /** How long after the leader is cut off it has stepped down, and has been replaced. */
     const failover = async () => {
@@ -48,36 +45,18 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
     const copies = (channel: 'main' | 'bulk', nodes = world.nodes) =>
       Math.max(...nodes.flatMap((from) => nodes.map((to) => world.network.sentBytes(from.id, to.id, channel)))) /
       LARGE_BYTES;
-    return { cluster, world, random, copies, stall, fillLinks, term, failover };
+    return { cluster, world, random, copies, stall, term, failover };
   }
 
-  it('keeps its leader and a lock while stalls grow to a quarter of the TTL', async () => {
-    const { cluster, random, stall, fillLinks, term } = await started();
-    const { signal } = await cluster.finish((await cluster.finish(cluster.connect())).lock('held').acquire());
-    const before = term();
-    await fillLinks();
-    for (let count = 0; count < 10; count += 1) await stall(random.between(800, 2_400));
-    await cluster.pass(10_000);
-    expect([term(), signal.aborted]).toEqual([before, false]);
-  });
-
-  it('settles on a leader if long stalls begin without warning', async () => {
-    const { cluster, stall, term } = await started();
-    for (let count = 0; count < 20; count += 1) await stall(1_500);
-    const before = term();
-    for (let count = 0; count < 10; count += 1) await stall(1_500);
-    await cluster.finish(cluster.work());
-    expect(term()).toBe(before);
-  });
-
   it('sends a large entry once over narrow links that stall', async () => {
-    const { cluster, world, stall, term, copies } = await started();
+    const { cluster, world, random, stall, term, copies } = await started();
     const { leader } = cluster;
     const writer = await cluster.finish(cluster.connect([leader], 30_000));
     const before = term();
     world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
     const written = writer.kv.put('large', new Uint8Array(LARGE_BYTES));
-    for (const stallMs of [350, 700, 1_100]) await stall(stallMs);
+    await cluster.pass(random.between(300, 1_000));
+    for (let count = 0; count < 2; count += 1) await stall(random.between(700, 1_300));
     await cluster.finish(written);
     expect(term()).toBe(before);
     expect(copies('main')).toBeCloseTo(1, 0);
@@ -132,7 +111,7 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
   );
 
   it('sends a snapshot once over a narrow link that stalls', async () => {
-    const { cluster, world, stall, copies } = await started();
+    const { cluster, world, copies } = await started();
     const client = await cluster.finish(cluster.connect());
     const { leader } = cluster;
     const follower = world.nodes.find((node) => node !== leader) ?? expect.fail('no follower');
@@ -146,7 +125,10 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
     world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
     follower.start();
     await cluster.pass(1_500);
-    for (const stallMs of [350, 700, 1_100, 1_100, 1_100]) await stall(stallMs);
+    for (let count = 0; count < 3; count += 1) {
+      world.network.clog({ from: leader.id, to: follower.id }, world.nowMs + 1_100);
+      await cluster.pass(2_000);
+    }
     await cluster.pass(20_000);
     expect(follower.disk.image.lastIndex).toBeGreaterThanOrEqual(lastIndex);
     expect(copies('bulk')).toBeCloseTo(2, 1);
@@ -167,29 +149,30 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
     expect(term()).toBe(before);
   });
 
-  it.each([
-    ['were always punctual', false],
-    ['have been punctual again for 20 s', true],
-  ])('replaces a leader that is cut off as quickly as ever, on links that %s', async (_, wereFull) => {
-    const { cluster, fillLinks, failover } = await started();
-    if (wereFull) await fillLinks();
-    await cluster.pass(20_000);
-    const { stepDownMs, replacedMs } = await failover();
-    expect(stepDownMs).toBeLessThan(ELECTION_TIMEOUT_MS + 20);
-    expect(replacedMs).toBeLessThan(2 * ELECTION_TIMEOUT_MS + VOTING_MS);
-  });
+  it.each(['nothing', 'late heartbeats', 'a slow transfer'])(
+    'replaces a leader that is cut off after %s as quickly as ever',
+    async (trouble) => {
+      const { cluster, world, stall, failover } = await started();
+      if (trouble === 'late heartbeats') for (let count = 0; count < 8; count += 1) await stall(400);
+      if (trouble === 'a slow transfer') {
+        world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
+        const writer = await cluster.finish(cluster.connect());
+        await cluster.finish(writer.kv.put('large', new Uint8Array(LARGE_BYTES)));
+        await cluster.pass(300);
+      }
+      const { stepDownMs, replacedMs } = await failover();
+      expect(stepDownMs).toBeLessThan(ELECTION_TIMEOUT_MS + 20);
+      expect(replacedMs).toBeLessThan(2 * ELECTION_TIMEOUT_MS + VOTING_MS);
+    },
+  );
 
-  it('replaces a leader that is cut off on full links within six election timeouts', async () => {
-    const { fillLinks, failover } = await started();
-    await fillLinks();
+  it('replaces a leader that is cut off during a slow transfer within six election timeouts', async () => {
+    const { cluster, world, failover } = await started();
+    const writer = await cluster.finish(cluster.connect(world.nodes, 30_000));
+    world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
+    const written = writer.kv.put('large', new Uint8Array(LARGE_BYTES));
+    await cluster.pass(2_000);
     expect((await failover()).replacedMs).toBeLessThan(6 * ELECTION_TIMEOUT_MS + VOTING_MS);
-  });
-
-  it('replaces a leader that is killed on full links at once', async () => {
-    const { cluster, world, fillLinks } = await started();
-    await fillLinks();
-    cluster.leader.crash({ peersLearn: true });
-    const hasLeader = () => world.nodes.some(({ incarnation }) => incarnation?.isLeader === true);
-    expect(await world.runUntil(world.nowMs + VOTING_MS, hasLeader)).toBe(true);
+    await cluster.finish(written);
   });
 });

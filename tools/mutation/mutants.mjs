@@ -145,8 +145,8 @@ export const MUTANTS = [
     id: 'leader-without-quorum-stays',
     breaks: 'a leader that is cut off keeps its followers from another (FAILURE-MODES 12, 13)',
     file: 'libs/raft/src/election/quorum-check.ts',
-    find: 'leader.quorumCheckDueMs = silenceDeadlineMs(state, heardAtMs);',
-    replace: 'leader.quorumCheckDueMs = silenceDeadlineMs(state, state.nowMs);',
+    find: 'leader.quorumCheckDueMs = heardAtMs + state.config.electionTimeoutMs;',
+    replace: 'leader.quorumCheckDueMs = Math.max(heardAtMs, state.nowMs) + state.config.electionTimeoutMs;',
   },
   {
     id: 'no-noop',

@@ -77,7 +77,6 @@ export class RaftNode {
   step(input: Input, nowMs: number): Effect[] {
     const { state } = this;
     const { role, currentTerm, leaderId } = state;
-    if (this.wasPausedUntil(nowMs)) state.resumedAtMs = nowMs;
     if (nowMs > state.nowMs) state.nowMs = nowMs;
     this.handle(input);
     const effects = state.output.take();
@@ -104,11 +103,6 @@ export class RaftNode {
 
   status(): RaftStatus {
     return statusOf(this.state);
-  }
-
-  private wasPausedUntil(nowMs: number): boolean {
-    const earlierMs = nowMs - this.state.config.heartbeatIntervalMs;
-    return this.state.nowMs < earlierMs && this.nextDeadlineMs() < earlierMs;
   }
 
   private handle(input: Input): void {

@@ -91,10 +91,8 @@ export type RaftState = {
   heardLeaderId: NodeId | null;
   /** When this node last heard from it. */
   leaderHeardAtMs: number;
-  /** Until then, late heartbeats have lengthened the election timeout; see `patience.ts`. */
-  patientUntilMs: number;
-  /** When this node last found that it had missed a deadline by more than a heartbeat interval. */
-  resumedAtMs: number;
+  /** The first progress of a message to or from it since its last whole one; Infinity if there was none. */
+  transferringSinceMs: number;
   /** How many more election attempts use the short timeout; see `scheduleFastElection`. */
   fastElectionsLeft: number;
   /** When this node last yielded to another candidate, by voting for it or by abandoning its own pre-vote. */
@@ -202,8 +200,7 @@ export function createRaftState(config: RaftConfig, durable: DurableRaftState, n
     electionDeadlineMs: Infinity,
     heardLeaderId: null,
     leaderHeardAtMs: -Infinity,
-    patientUntilMs: -Infinity,
-    resumedAtMs: -Infinity,
+    transferringSinceMs: Infinity,
     fastElectionsLeft: 0,
     yieldedAtMs: -Infinity,
     votesDueMs: -Infinity,

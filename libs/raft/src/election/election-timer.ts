@@ -1,5 +1,5 @@
 import type { RaftState } from '../raft-state.js';
-import { silenceDeadlineMs } from './patience.js';
+import { extraPatienceMs } from './patience.js';
 
 /** Election attempts with a short timeout after a connection closes or opens. Then the normal timeout applies again. */
 export const MAX_FAST_ELECTIONS = 4;
@@ -58,7 +58,9 @@ export function resetElectionTimerForAttempt(state: RaftState): void {
  */
 export function hasLiveLeader(state: RaftState): boolean {
   if (state.leader !== null) return true;
-  return state.leaderId !== null && state.nowMs < silenceDeadlineMs(state, state.leaderHeardAtMs);
+  const { leaderId, leaderHeardAtMs, transferringSinceMs, config } = state;
+  const extraMs = extraPatienceMs(state, leaderHeardAtMs, transferringSinceMs);
+  return leaderId !== null && state.nowMs < leaderHeardAtMs + config.electionTimeoutMs + extraMs;
 }
 
 function drawElectionTimeoutMs(state: RaftState): number {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import type { NodeId } from '../ids.js';
 import { LoneNode } from '../test-support/lone-node.js';
 import {
   appendAccepted,
   appendRequest,
   ELECTION_TIMEOUT_MS as T,
   hardState,
-  HEARTBEAT_INTERVAL_MS,
   N2,
   N3,
   preVoteRequest,
@@ -18,13 +18,18 @@ function wait(node: LoneNode, ms: number) {
   node.nowMs = endMs;
 }
 
-/** A follower of N2 whose heartbeats came after these silences. */
+function hear(node: LoneNode, peer: NodeId, silences: readonly number[]) {
+  for (const silenceMs of silences) {
+    wait(node, silenceMs);
+    node.step({ type: 'peerTransferring', peer });
+  }
+}
+
+/** A follower of N2, from which parts of one message have come after these silences. */
 function followerAfter(...silences: number[]) {
   const node = new LoneNode({ hardState: hardState(1) });
-  for (const silenceMs of [0, ...silences]) {
-    wait(node, silenceMs);
-    node.receive(N2, appendRequest({ term: 1 }));
-  }
+  node.receive(N2, appendRequest({ term: 1 }));
+  hear(node, N2, silences);
   return node;
 }
 
@@ -41,40 +46,29 @@ function loyalty(node: LoneNode) {
   return (node.nowMs - startMs) / T;
 }
 
+const TRANSFERS: [timeouts: number, silences: number[]][] = [
+  [1, []],
+  [1, [0.9 * T]],
+  [3, [0, T / 4]],
+  [5, [0, T / 2, T, 2 * T]],
+];
+
 describe("a follower's patience", () => {
-  it.each([
-    [1, [HEARTBEAT_INTERVAL_MS, T / 3, T / 3]],
-    [2, [0.9 * T]],
-    [2, [10 * T]],
-    [5, Array.from({ length: 20 }, () => 2 * T)],
-  ])('is %i election timeouts after silences of %j ms', (timeouts, silences) => {
+  it.each(TRANSFERS)('is %i election timeouts if parts of a message came after %j ms', (timeouts, silences) => {
     expect(loyalty(followerAfter(...silences))).toBe(timeouts);
   });
 
-  it('does not grow with a pause of its own process', () => {
-    const node = followerAfter();
-    node.nowMs += 10 * T;
-    node.receive(N2, appendRequest({ term: 1 }));
-    expect(loyalty(node)).toBe(1);
-  });
-
-  it('does not grow with the time without a connection', () => {
-    const node = followerAfter();
-    node.step({ type: 'peerDown', peer: N2 });
-    wait(node, 10 * T);
-    node.receive(N2, appendRequest({ term: 1 }));
-    expect(loyalty(node)).toBe(1);
-  });
-
-  it('does not grow with the wait for the leader of a new term', () => {
-    const node = followerAfter();
-    wait(node, 3 * T);
-    node.receive(N2, appendRequest({ term: 2 }));
+  it('ends with the message, and does not grow with late heartbeats', () => {
+    const node = followerAfter(0, T / 2);
+    for (let count = 0; count < 8; count += 1) {
+      wait(node, 0.9 * T);
+      node.receive(N2, appendRequest({ term: 1 }));
+    }
     expect(loyalty(node)).toBe(1);
   });
 
   it('ends when the leader campaigns again, but not with a late request from its last campaign', () => {
-    const node = followerAfter(0.9 * T);
+    const node = followerAfter(0, T / 2);
     expect([grantsPreVote(node, N2, 1), grantsPreVote(node)]).toEqual([false, false]);
     expect(grantsPreVote(node, N2)).toBe(true);
   });
@@ -100,27 +94,26 @@ describe('a follower that times out in the middle of a large message', () => {
 });
 
 describe("a leader's patience", () => {
-  /** N3 was silent for a while, and then all are. Returns after how many election timeouts the leader steps down. */
-  function timeoutsToStepDown(disturb: (node: LoneNode) => unknown) {
+  function leaderAfter(silences: readonly number[]) {
     const node = new LoneNode();
     node.becomeLeader();
-    node.receive(N3, appendAccepted(1, 1));
-    disturb(node);
-    for (let beat = 0; beat < 12; beat += 1) {
-      wait(node, HEARTBEAT_INTERVAL_MS);
-      node.receive(N2, appendAccepted(1, 1));
-    }
-    node.receive(N3, appendAccepted(1, 1));
+    hear(node, N2, silences);
+    return node;
+  }
+
+  function timeoutsToStepDown(node: LoneNode) {
     const startMs = node.nowMs;
     while (node.status.role === 'leader') node.timeout();
     return (node.nowMs - startMs) / T;
   }
 
-  it('grows with a late response', () => {
-    expect(timeoutsToStepDown(() => undefined)).toBe(2);
+  it.each(TRANSFERS)('is %i election timeouts if parts of a message left after %j ms', (timeouts, silences) => {
+    expect(timeoutsToStepDown(leaderAfter(silences))).toBe(timeouts);
   });
 
-  it('does not grow with the restart of a follower', () => {
-    expect(timeoutsToStepDown((node) => node.step({ type: 'peerDown', peer: N3 }))).toBe(1);
+  it('ends with the next response', () => {
+    const node = leaderAfter([0, T / 2, T]);
+    node.receive(N2, appendAccepted(1, 1));
+    expect(timeoutsToStepDown(node)).toBe(1);
   });
 });

@@ -3,7 +3,7 @@ import { sendEmptyAppend } from '../replication/append-sender.js';
 import { scheduleFastElection } from './election-timer.js';
 import type { NodeId } from '../ids.js';
 import type { Progress } from '../replication/progress.js';
-import { notePeerTransferring } from './quorum-check.js';
+import { extraPatienceMs } from './patience.js';
 import type { RaftState } from '../raft-state.js';
 import { confirmerLost } from '../reads.js';
 import { forgetLeader } from './roles.js';
@@ -47,9 +47,16 @@ export function handlePeerUp(state: RaftState, peer: NodeId): void {
  */
 export function handlePeerTransferring(state: RaftState, peer: NodeId): void {
   const progress = state.leader?.progress.get(peer);
-  if (progress !== undefined) notePeerTransferring(state, progress);
+  if (progress !== undefined) {
+    progress.heardAtMs = state.nowMs;
+    progress.transferringSinceMs = Math.min(progress.transferringSinceMs, state.nowMs);
+  }
+  if (state.heardLeaderId !== peer) return;
+  const sinceMs = Math.min(state.transferringSinceMs, state.nowMs);
   // A follower that has timed out would otherwise support an election until the whole message has arrived.
-  if (state.heardLeaderId === peer) followLeader(state, peer);
+  followLeader(state, peer);
+  state.transferringSinceMs = sinceMs;
+  state.electionDeadlineMs += extraPatienceMs(state, state.nowMs, sinceMs);
 }
 
 /**

@@ -1,7 +1,6 @@
 import { commitUpTo } from './commit.js';
 import { diskGivenUpAtMs, isDiskStalled } from '../election/disk-stall.js';
 import { resetElectionTimer } from '../election/election-timer.js';
-import { extraPatienceMs, noteSilence } from '../election/patience.js';
 import { logIndex, term, type LogIndex, type NodeId } from '../ids.js';
 import { invariant, InvariantViolation } from '../invariant.js';
 import type { LogEntry } from '../log/log-entry.js';
@@ -79,12 +78,11 @@ export function followLeader(state: RaftState, leaderId: NodeId): void {
     throw new InvariantViolation(`${leaderId} leads in term ${state.currentTerm}, and so does ${state.leaderId}`);
   }
   if (state.role !== 'follower' || state.leaderId === null) becomeFollower(state, leaderId);
-  if (state.heardLeaderId === leaderId) noteSilence(state, state.leaderHeardAtMs);
   state.heardLeaderId = leaderId;
   state.leaderHeardAtMs = state.nowMs;
+  state.transferringSinceMs = Infinity;
   state.fastElectionsLeft = 0;
   resetElectionTimer(state);
-  state.electionDeadlineMs += extraPatienceMs(state, state.nowMs);
 }
 
 /** The consistency check (Raft §5.3). Compacted entries always match: they are committed, so every leader has them. */

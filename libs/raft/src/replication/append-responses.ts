@@ -2,7 +2,6 @@ import { sendNewEntries } from './append-sender.js';
 import { advanceLeaderCommit, announceCommit } from './commit.js';
 import { logIndex, type LogIndex, type NodeId } from '../ids.js';
 import { continueTransfer } from '../election/leadership-transfer.js';
-import { notePeerResponded } from '../election/quorum-check.js';
 import { settleMembership } from '../membership/membership-change.js';
 import type { RaftMessage } from '../messages.js';
 import type { Progress } from './progress.js';
@@ -70,7 +69,8 @@ function recordResponse(state: RaftState, from: NodeId, response: AppendAccepted
   if (state.leader === null || response.term !== state.currentTerm) return null;
   const progress = state.leader.progress.get(from);
   if (progress === undefined || response.confirmRound < progress.firstValidRound) return null;
-  notePeerResponded(state, progress);
+  progress.heardAtMs = state.nowMs;
+  progress.transferringSinceMs = Infinity;
   progress.confirmedRound = Math.max(progress.confirmedRound, confirmedBy(response, state.leader));
   return progress;
 }

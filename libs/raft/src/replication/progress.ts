@@ -25,10 +25,10 @@ export class Progress {
   confirmedRound = 0;
   /** Whether read rounds ask this peer first: it has just accepted a probe, or helped complete the last round. */
   isQuickToConfirm = false;
-  /** When the peer last answered an append of this term. */
-  respondedAtMs: number;
-  /** The same, or when a large message to or from the peer last made progress. */
+  /** When the peer last answered an append of this term, or a large message to or from it made progress. */
   heardAtMs: number;
+  /** The first such progress since its last response; Infinity if there was none. */
+  transferringSinceMs = Infinity;
   /** When the peer was last sent an append. Any append counts as a heartbeat, and postpones the next one. */
   sentAtMs: number;
   /** When the peer was last sent an append without entries, to which it responds at once. */
@@ -66,7 +66,6 @@ export class Progress {
   ) {
     this.nextIndex = start.nextIndex;
     this.firstValidRound = start.firstValidRound ?? 0;
-    this.respondedAtMs = start.nowMs;
     this.heardAtMs = start.nowMs;
     this.sentAtMs = -Infinity;
     this.inFlight = new InFlightWindow(start.limits);
