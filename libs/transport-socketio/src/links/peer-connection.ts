@@ -210,7 +210,11 @@ export class PeerConnection {
       counters.sentFrames += 1;
       counters.sentMessages += messages.length;
       counters.sentBytes += frame.length;
-      if (frame.length >= LARGE_FRAME_BYTES) this.#countLarge(frame.length);
+      if (frame.length >= LARGE_FRAME_BYTES) {
+        this.#countLarge(frame.length);
+        // The announcement; see `watchPulse`.
+        wire.webSocket.ping();
+      }
       wire.emitFrame(frame);
     }
     this.#isFlushing = false;
