@@ -137,6 +137,17 @@ describe.each(SEEDS)('slow stores, seed %i', (seed) => {
     expect([signal.aborted, elections()]).toEqual([false, 0]);
   });
 
+  it('replaces a leader whose store dies under large writes before calls time out', async () => {
+    const { cluster, world, client, signal, leader } = await started(seed);
+    await cluster.finish(client.kv.put('first', 'value'));
+    stallDisk(world, leader, Infinity);
+    const written = Promise.all(['a', 'b'].map((key) => client.kv.put(key, new Uint8Array(512 * 1024))));
+    await cluster.pass(2 * STALL_TIMEOUT_MS + 100);
+    expect(replicaOf(leader).status().role).toBe('follower');
+    await cluster.finish(written);
+    expect(signal.aborted).toBe(false);
+  });
+
   it('deposes a leader whose store alone is dead after the stall timeout', async () => {
     const { cluster, world, client, signal, leader } = await started(seed);
     stallDisk(world, leader, Infinity);

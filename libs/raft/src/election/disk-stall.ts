@@ -16,16 +16,24 @@ const SLOWER_THAN_OTHERS = 2;
 /** A larger write gets more time in proportion. By default, this rate is half of a link of 1 Mbit/s. */
 const BYTES_PER_STALL_TIMEOUT = 192 * 1024;
 
+/** The limit of that time for a leader whose followers were quick, so that it is replaced before calls time out. */
+const MAX_SIZED_TIMEOUTS = 2;
+
 /** The longest wait for any write. The others may fail to commit only because the leader cannot reach them. */
 const MAX_STALL_TIMEOUTS = 5;
 
 /** Whether the disk has made no progress for so long that this node should not campaign. */
 export function isDiskStalled(state: RaftState): boolean {
-  return state.nowMs >= writeDueMs(state, 0);
+  return state.nowMs >= writeDueMs(state, 0, MAX_STALL_TIMEOUTS);
 }
 
-function writeDueMs({ durability, config: { diskStallTimeoutMs } }: RaftState, atLeastMs: number): number {
-  const forSizeMs = diskStallTimeoutMs * Math.max(1, durability.writingBytes / BYTES_PER_STALL_TIMEOUT);
+function writeDueMs(
+  { durability, config: { diskStallTimeoutMs } }: RaftState,
+  atLeastMs: number,
+  maxSizedTimeouts: number,
+): number {
+  const sizedTimeouts = Math.min(durability.writingBytes / BYTES_PER_STALL_TIMEOUT, maxSizedTimeouts);
+  const forSizeMs = diskStallTimeoutMs * Math.max(1, sizedTimeouts);
   return durability.waitingSinceMs + Math.min(Math.max(forSizeMs, atLeastMs), MAX_STALL_TIMEOUTS * diskStallTimeoutMs);
 }
 
@@ -34,7 +42,7 @@ function writeDueMs({ durability, config: { diskStallTimeoutMs } }: RaftState, a
  * do better: an election on stores that are all slow takes several writes, during which no lease is renewed.
  */
 export function diskGivenUpAtMs(state: RaftState): number {
-  return writeDueMs(state, SLOWER_THAN_OTHERS * state.durability.othersTookMs);
+  return writeDueMs(state, SLOWER_THAN_OTHERS * state.durability.othersTookMs, MAX_SIZED_TIMEOUTS);
 }
 
 /** See `RaftStatus.writeDelayMs`. Only completed writes count, so a dead store extends no wait. */
