@@ -156,7 +156,7 @@ export class PeerLink {
       warn: (message, details) => warn(`connection ${peer}`, message, details),
     });
     this.#connection = connection;
-    if (wire.tcp instanceof TLSSocket) wire.tcp.setMaxSendFragment(TLS_RECORD_BYTES);
+    if (wire.tcp instanceof TLSSocket && !wire.tcp.destroyed) wire.tcp.setMaxSendFragment(TLS_RECORD_BYTES);
     watchPulse(wire, limits, () => handlers.onTransfer?.(peer, 'main'));
     this.#bulk = this.#createBulkLink(wire);
     handlers.onPeerUp(peer);
