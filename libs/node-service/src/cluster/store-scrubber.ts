@@ -23,6 +23,8 @@ export const SCRUB_PAUSE_MAX_MS = 2_000;
 export const SCRUB_ROWS_PER_PAUSE = 50_000;
 /** A full page may have waited for a narrow link to the database. The scrub takes at most a tenth of that link. */
 const FULL_PAGE_PAUSE_FACTOR = 9;
+/** A page that would need more has waited for a database that hung. */
+const FULL_PAGE_PAUSE_MAX_MS = 60_000;
 /** A store that counts its statements gets this many per interval, and at least one per `MAX_STATEMENT_PAUSE_MS`. */
 const STATEMENTS_PER_INTERVAL = 15;
 const MAX_STATEMENT_PAUSE_MS = 2_000;
@@ -124,7 +126,8 @@ export class StoreScrubber {
     const maxPauseMs = SCRUB_PAUSE_MAX_MS * Math.max(1, value.rowCount / SCRUB_ROWS_PER_PAUSE);
     const tookMs = clock.nowMs() - startedAtMs;
     const pauseMs = Math.min(maxPauseMs, tookMs * SCRUB_PAUSE_FACTOR);
-    const linkPauseMs = value.byteCount >= SCRUB_PAGE_BYTES ? tookMs * FULL_PAGE_PAUSE_FACTOR : 0;
+    const linkPauseMs =
+      value.byteCount >= SCRUB_PAGE_BYTES ? Math.min(tookMs * FULL_PAGE_PAUSE_FACTOR, FULL_PAGE_PAUSE_MAX_MS) : 0;
     const statementPauseMs = Math.min(MAX_STATEMENT_PAUSE_MS, intervalMs / STATEMENTS_PER_INTERVAL);
     await this.pause(Math.max(pauseMs, linkPauseMs, (value.statementCount ?? 0) * statementPauseMs));
     return true;

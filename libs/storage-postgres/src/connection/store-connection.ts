@@ -30,7 +30,7 @@ import { AddLockViews1766500000000 } from '../migrations/1766500000000-add-lock-
 import { AddInstancesView1766600000000 } from '../migrations/1766600000000-add-instances-view.js';
 
 /** The server cancels a statement after this long. */
-const STATEMENT_TIMEOUT_MS = 15_000;
+export const STATEMENT_TIMEOUT_MS = 15_000;
 /** Longest wait for another session: a migration or claim of a process that starts at the same time. */
 const LOCK_TIMEOUT_MS = 10_000;
 /**

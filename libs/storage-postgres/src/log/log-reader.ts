@@ -4,6 +4,7 @@ import type { ClientBase } from 'pg';
 import { readRecord, type CheckpointRecord } from '../checkpoint/checkpoint-record.js';
 import { CopiedTuples } from '../connection/copied-tuples.js';
 import { copyOut, send, together } from '../connection/statement-batch.js';
+import { STATEMENT_TIMEOUT_MS } from '../connection/store-connection.js';
 import { checksumOfState, type DurableRow } from './durable-row.js';
 import { entriesOf, nameOf, type LogRow, type LogTail } from './log-row.js';
 import { safeIntegerFrom } from '../connection/safe-integer.js';
@@ -145,7 +146,8 @@ export async function readRowBefore(client: ClientBase, index: number): Promise<
  * @throws LogStoreError corrupt
  */
 export async function readPageAfter(client: ClientBase, index: number, maxBytes: number): Promise<LogRow[]> {
-  const copied = await copyOut(client, boundedPage({ after: `${index}`, maxBytes: `${maxBytes}` }), 2 * maxBytes);
+  const query = boundedPage({ after: `${index}`, maxBytes: `${maxBytes}` });
+  const copied = await copyOut(client, query, 2 * maxBytes, STATEMENT_TIMEOUT_MS);
   const tuples = new CopiedTuples(copied, BATCH_TABLE);
   const rows: LogRow[] = [];
   while (tuples.next(COLUMN_COUNT)) rows.push(copiedRow(tuples));
