@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { pause } from './faults/node-faults.js';
 import type { SimulatedNode } from './node/simulated-node.js';
 import { Cluster } from './test-support/cluster.js';
 import { Random } from './world/random.js';
@@ -149,11 +150,16 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
     expect(term()).toBe(before);
   });
 
-  it.each(['nothing', 'late heartbeats', 'a slow transfer'])(
+  it.each(['nothing', 'late heartbeats', 'its own pauses', "a follower's pauses", 'a slow transfer'])(
     'replaces a leader that is cut off after %s as quickly as ever',
     async (trouble) => {
       const { cluster, world, stall, failover } = await started();
       if (trouble === 'late heartbeats') for (let count = 0; count < 8; count += 1) await stall(400);
+      const paused = world.nodes.find((node) => (node === cluster.leader) === (trouble === 'its own pauses'));
+      for (let count = 0; count < 8 && trouble.endsWith('pauses'); count += 1) {
+        pause(world, paused ?? expect.fail('no node'), { durationMs: 400, freezesClock: false });
+        await cluster.pass(1_000);
+      }
       if (trouble === 'a slow transfer') {
         world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
         const writer = await cluster.finish(cluster.connect());
