@@ -2,6 +2,9 @@ import { logIndex, type LogIndex, type NodeId } from '../ids.js';
 import { InFlightWindow, type InFlightLimits, type SentAppend } from './in-flight-window.js';
 import type { LogPosition } from '../log/snapshot-meta.js';
 
+/** A smaller probe is simply sent again, which saves a heartbeat interval if it was lost. */
+const LARGE_PROBE_BYTES = 16 * 1024;
+
 /**
  * The leader's view of one peer (Raft Figure 2: nextIndex, matchIndex). The states are those of etcd's raft package:
  *
@@ -52,7 +55,7 @@ export class Progress {
   private timedIndex = Infinity;
   private timedSinceMs = 0;
   private hasUnansweredProbe = false;
-  /** The entries that the unanswered probe carries. */
+  /** The entries that the unanswered probe carries, if they are large. */
   private probed: SentAppend | null = null;
 
   constructor(
@@ -79,7 +82,7 @@ export class Progress {
   sentEntries(append: SentAppend): void {
     if (this.state === 'probe') {
       this.hasUnansweredProbe = true;
-      this.probed = append;
+      this.probed = append.sizeBytes >= LARGE_PROBE_BYTES ? append : null;
       return;
     }
     if (this.timedIndex === Infinity) {
