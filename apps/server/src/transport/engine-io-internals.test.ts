@@ -10,6 +10,7 @@ import {
   onWritten,
   partialMessageOf,
   pauseInput,
+  postponePingTimeout,
   webSocketOf,
 } from './engine-io-internals.js';
 import { SocketMessage } from './sdk-wire/socket-message.js';
@@ -17,9 +18,9 @@ import { SocketMessage } from './sdk-wire/socket-message.js';
 /** More than the kernel takes at once. */
 const LARGE_BYTES = 32 * 1024 * 1024;
 
-async function connected(transport = 'websocket') {
+async function connected(transport = 'websocket', options = {}) {
   const http = createServer();
-  const server = new Server(http);
+  const server = new Server(http, options);
   await once(http.listen(0, '127.0.0.1'), 'listening');
   const client = io(`http://127.0.0.1:${(http.address() as AddressInfo).port}`, { transports: [transport] });
   onTestFinished(async () => {
@@ -61,6 +62,17 @@ describe('the undocumented parts of engine.io', () => {
     expect(webSocket).toHaveProperty('isPaused', true);
     second();
     expect(webSocket).toHaveProperty('isPaused', false);
+  });
+
+  it('keep both ends connected while a pong is held up for longer than the ping timeout', async () => {
+    const { client, socket } = await connected('websocket', { pingInterval: 50, pingTimeout: 2_000 });
+    const resume = pauseInput(webSocketOf(socket.conn) ?? expect.fail('no WebSocket'));
+    const progress = setInterval(() => postponePingTimeout(socket.conn), 50);
+    await new Promise((resolve) => setTimeout(resolve, 3_000));
+    expect([client.connected, socket.connected]).toEqual([true, true]);
+    clearInterval(progress);
+    await once(socket, 'disconnect');
+    resume();
   });
 
   it('tell how much of a message has arrived', async () => {

@@ -16,6 +16,7 @@ type WebSocket = {
   on(event: 'message', listener: () => void): void;
 };
 type Receiver = Readonly<Record<(typeof RECEIVER_FIELDS)[number], number>>;
+type Pinging = { readonly pingTimeoutTimer?: NodeJS.Timeout | null; sendPacket(type: 'ping'): void };
 type Engine = {
   readonly clients: Readonly<Record<string, Connection | undefined>>;
   createTransport(
@@ -85,6 +86,19 @@ export function pauseInput(webSocket: WebSocket): () => void {
     pauseCounts.set(webSocket, count);
     if (count === 0) webSocket.resume();
   };
+}
+
+/**
+ * Call while the client's pong may be stuck behind its upload. Postpones the ping timeout at both ends: the client's
+ * starts again only with a new ping.
+ */
+export function postponePingTimeout(connection: Connection): void {
+  // Both members are private.
+  const pinging = connection as unknown as Pinging;
+  if (pinging.pingTimeoutTimer === null || pinging.pingTimeoutTimer === undefined) return;
+  if (connection.readyState !== 'open') return;
+  pinging.pingTimeoutTimer.refresh();
+  pinging.sendPacket('ping');
 }
 
 /** Bytes that engine.io has passed on and the kernel has not taken yet. */

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Server, Socket } from 'socket.io';
 import type { ConnectionSlot } from '@latchkey/node-service';
-import { onWebSocket, partialMessageOf, pauseInput } from '../engine-io-internals.js';
+import { onWebSocket, partialMessageOf, pauseInput, postponePingTimeout } from '../engine-io-internals.js';
 import { Inbox } from '../sdk-wire/inbox.js';
 import { SMALL_UPLOAD_BYTES, type UploadLimit } from './upload-limit.js';
 import type { Reservation } from './upload-pool.js';
@@ -39,7 +39,10 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
       pongs = setInterval(() => {
         const isStuck = !webSocket.isPaused && socket.bytesRead === bytesRead;
         bytesRead = socket.bytesRead;
-        if (!isStuck) pong();
+        if (isStuck) return;
+        pong();
+        const connection = connectionOf();
+        if (connection !== undefined) postponePingTimeout(connection);
       }, PONG_INTERVAL_MS).unref();
     });
     webSocket.on('message', () => {
