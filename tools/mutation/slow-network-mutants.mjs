@@ -154,7 +154,7 @@ export const SLOW_NETWORK_MUTANTS = [
     id: 'stall-ignores-size',
     breaks: 'a large write deposes a leader with a narrow link to its store',
     file: 'libs/raft/src/election/disk-stall.ts',
-    find: 'Math.max(1, durability.writingBytes / BYTES_PER_STALL_TIMEOUT)',
+    find: 'Math.max(1, sizedTimeouts)',
     replace: '1',
     tests: slowStores('large write'),
   },
