@@ -8,7 +8,7 @@ const MS_PER_BYTE = 2 / 125;
 const FAILOVER_MS = 10_000;
 const RECHECK_MS = 100;
 /** Their deadlines do not show what a delay costs: a hold can expire, a signal can abort, and others wait for the lock. */
-const LOCK_OPERATIONS: ReadonlySet<ClientRequest['op']> = new Set([
+export const LOCK_OPERATIONS: ReadonlySet<ClientRequest['op']> = new Set([
   'acquire',
   'cancel',
   'release',

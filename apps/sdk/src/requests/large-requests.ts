@@ -1,4 +1,5 @@
 import type { Timer } from '../ports/clock.js';
+import { LOCK_OPERATIONS } from './forwarding-time.js';
 import type { PendingRequest } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
 import type { UnansweredRequests } from './unanswered-requests.js';
@@ -40,6 +41,8 @@ export class LargeRequests {
     const isUnsent = this.#all().some(({ sent, kind }) => !sent && kind === 'sessionWrite');
     if (!isUnsent || this.parts.requestTimeoutMs < MIN_TIMEOUT_MS || this.parts.isAboutToMove?.() !== true)
       return false;
+    // It would wait too, since requests leave in order.
+    if (this.pending.all().some(({ sent, request }) => !sent && LOCK_OPERATIONS.has(request.op))) return false;
     this.#timer = this.parts.clock.setTimer(RECHECK_MS, this.flush);
     return true;
   }
