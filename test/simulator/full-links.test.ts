@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { pause } from './faults/node-faults.js';
+import { endpointOf } from './clients/client-network.js';
+import { pause, stallDisk } from './faults/node-faults.js';
 import type { SimulatedNode } from './node/simulated-node.js';
 import { Cluster } from './test-support/cluster.js';
 import { Random } from './world/random.js';
@@ -171,6 +172,38 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
       expect(replacedMs).toBeLessThan(2 * ELECTION_TIMEOUT_MS + VOTING_MS);
     },
   );
+
+  it('replaces a leader whose store hangs although a follower keeps forwarding large writes to it', async () => {
+    const { cluster, world } = await started();
+    const { leader } = cluster;
+    const others = world.nodes.filter((node) => node !== leader);
+    const writer = await cluster.finish(cluster.connect(others.slice(0, 1)));
+    world.behaviour = { ...world.behaviour, bytesPerMs: 1_000 * NARROW_BYTES_PER_MS };
+    stallDisk(world, leader, Infinity);
+    for (let waitedMs = 0; waitedMs < 7 * ELECTION_TIMEOUT_MS + VOTING_MS; waitedMs += 400) {
+      writer.kv.put('state', new Uint8Array(100 * 1024)).catch(() => undefined);
+      await cluster.pass(400);
+    }
+    expect(others).toContain(cluster.leader);
+  });
+
+  it('does not hold a lock call up to find the leader past a frozen follower', async () => {
+    const { cluster, world } = await started();
+    const { leader } = cluster;
+    const followers = world.nodes.filter((node) => node !== leader);
+    for (let count = 0; count < 6; count += 1) {
+      const client = await cluster.finish(cluster.connect([...followers, leader]));
+      const { endpoint } = await cluster.finish(client.status());
+      const frozen = followers.find(({ id }) => endpointOf(id) !== endpoint) ?? expect.fail('no follower');
+      pause(world, frozen, { durationMs: 500, freezesClock: false });
+      const startMs = world.nowMs;
+      const written = client.kv.put('report', new Uint8Array(100 * 1024));
+      await cluster.finish(client.lock(`free-${count}`).acquire());
+      expect(world.nowMs - startMs).toBeLessThan(200);
+      await cluster.finish(written);
+      await cluster.pass(1_000);
+    }
+  });
 
   it('replaces a leader that is cut off during a slow transfer within six election timeouts', async () => {
     const { cluster, world, failover } = await started();

@@ -58,9 +58,17 @@ export const SLOW_NETWORK_MUTANTS = [
     id: 'follower-ignores-transfer',
     breaks: 'a large entry starts an election',
     file: 'libs/raft/src/election/peer-connection.ts',
-    find: 'if (state.heardLeaderId !== peer) return;',
+    find: 'if (isOutgoing || state.heardLeaderId !== peer) return;',
     replace: 'if (state.leader === null) return;',
     tests: SIMULATED,
+  },
+  {
+    id: 'forwarding-counts-as-heartbeat',
+    breaks: 'a follower that forwards large writes keeps following a leader that has stepped down',
+    file: 'libs/raft/src/election/peer-connection.ts',
+    find: 'isOutgoing || ',
+    replace: '',
+    tests: fullLinks('keeps forwarding'),
   },
   {
     id: 'leader-has-no-patience',

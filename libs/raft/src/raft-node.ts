@@ -133,7 +133,7 @@ export class RaftNode {
       case 'peerUp':
         return handlePeerUp(state, input.peer);
       case 'peerTransferring':
-        return handlePeerTransferring(state, input.peer);
+        return handlePeerTransferring(state, input.peer, input.isOutgoing === true);
       case 'checkpointed':
         return handleCheckpointed(state, input);
       case 'trimLog':

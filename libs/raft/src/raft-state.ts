@@ -91,7 +91,7 @@ export type RaftState = {
   heardLeaderId: NodeId | null;
   /** When this node last heard from it. */
   leaderHeardAtMs: number;
-  /** The first progress of a message to or from it since its last whole one; Infinity if there was none. */
+  /** The first progress of a message from it since its last whole one; Infinity if there was none. */
   transferringSinceMs: number;
   /** How many more election attempts use the short timeout; see `scheduleFastElection`. */
   fastElectionsLeft: number;

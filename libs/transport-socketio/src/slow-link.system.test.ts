@@ -39,8 +39,8 @@ it.each(['acceptor', 'dialler'] as const)('carries messages of the %s that outla
   sender.transport.send(receiver.id, numbered(1, 256 * 1024));
   sender.transport.send(receiver.id, chunk(2, 256 * 1024));
   await expect.poll(() => [numbersOf(receiver), chunksOf(receiver)]).toEqual([[1], [2]]);
-  for (const { events, transfers } of [sender, receiver])
-    expect([events.length, transfers]).toEqual([1, new Set(['main', 'bulk'])]);
+  expect([sender.events.length, sender.transfers]).toEqual([1, new Set(['outgoing', 'bulk'])]);
+  expect([receiver.events.length, receiver.transfers]).toEqual([1, new Set(['incoming', 'bulk'])]);
 });
 
 it('keeps a link with TLS on which 16 KiB take longer than the ping timeout', async () => {

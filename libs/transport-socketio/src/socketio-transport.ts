@@ -188,7 +188,7 @@ class ConnectedTransport implements SocketIoTransport {
           onMessage: (from, message) => this.#handlers?.onMessage(from, message),
           onPeerUp: (up) => this.#handlers?.onPeerUp(up),
           onPeerDown: (down) => this.#handlers?.onPeerDown(down),
-          onTransfer: (other, channel) => this.#handlers?.onTransfer?.(other, channel),
+          onTransfer: (other, kind) => this.#handlers?.onTransfer?.(other, kind),
         },
         warn: this.#warn,
       },

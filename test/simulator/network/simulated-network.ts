@@ -175,8 +175,10 @@ export class SimulatedNetwork {
     const report = (node: NodeId, peer: NodeId, atMs: number): void =>
       void queue.schedule(atMs, () => {
         const endpoint = this.endpointFor(node, peer);
+        const direction = node === from ? 'outgoing' : 'incoming';
+        const kind = channel === 'bulk' ? channel : direction;
         if (connection.isUp && this.areLinked(node, peer))
-          endpoint?.process.run(() => endpoint.handlers?.onTransfer?.(peer, channel));
+          endpoint?.process.run(() => endpoint.handlers?.onTransfer?.(peer, kind));
       });
     const passedAtMs = this.link(from, to).channels[channel].pass(queue, message, bytesPerMs, () => {
       const latencyMs = behaviour().latencyMs();

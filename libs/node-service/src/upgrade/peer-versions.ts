@@ -55,7 +55,7 @@ export class PeerVersions implements PeerTransport {
           this.receive(from, message.body);
         else handlers.onMessage(from, message);
       },
-      onTransfer: (peer, channel) => handlers.onTransfer?.(peer, channel),
+      onTransfer: (peer, kind) => handlers.onTransfer?.(peer, kind),
       onPeerUp: (peer) => {
         this.peers.set(peer, null);
         this.ask(peer);

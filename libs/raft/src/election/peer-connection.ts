@@ -45,13 +45,14 @@ export function handlePeerUp(state: RaftState, peer: NodeId): void {
  * A large message is crossing a narrow link, and heartbeats or their responses wait behind it. An election would only
  * start the transfer again, so its progress postpones the timeouts of both ends. It confirms no read and no entry.
  */
-export function handlePeerTransferring(state: RaftState, peer: NodeId): void {
+export function handlePeerTransferring(state: RaftState, peer: NodeId, isOutgoing: boolean): void {
   const progress = state.leader?.progress.get(peer);
   if (progress !== undefined) {
     progress.heardAtMs = state.nowMs;
     progress.transferringSinceMs = Math.min(progress.transferringSinceMs, state.nowMs);
   }
-  if (state.heardLeaderId !== peer) return;
+  // What a follower sends holds up no heartbeat, and is also confirmed by a node that no longer leads.
+  if (isOutgoing || state.heardLeaderId !== peer) return;
   const sinceMs = Math.min(state.transferringSinceMs, state.nowMs);
   // A follower that has timed out would otherwise support an election until the whole message has arrived.
   followLeader(state, peer);

@@ -177,10 +177,13 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
       onMessage: (from, message) => driver.onMessage(from, message),
       onPeerUp: (peer) => driver.onPeerChange(peer, true),
       onPeerDown: (peer) => driver.onPeerChange(peer, false),
-      onTransfer: (peer, channel) => {
-        if (channel === 'bulk') return driver.parts.snapshots.transferring(peer);
+      onTransfer: (peer, kind) => {
+        if (kind === 'bulk') return driver.parts.snapshots.transferring(peer);
         driver.parts.own.transferring();
-        driver.enqueue({ type: 'requested', input: { type: 'peerTransferring', peer } });
+        driver.enqueue({
+          type: 'requested',
+          input: { type: 'peerTransferring', peer, isOutgoing: kind === 'outgoing' },
+        });
       },
     });
     driver.parts.roster.open();

@@ -88,10 +88,11 @@ export interface PeerTransportHandlers {
   /** The connection closed. Called at once, and once per loss. */
   onPeerDown(peer: NodeId): void;
   /**
-   * More bytes of an incomplete message have arrived from the peer, or the peer has confirmed some. On a narrow link,
-   * this keeps a large entry from causing an election, and a `bulk` message from being repeated.
+   * More bytes of an incomplete message have arrived from the peer (`incoming`), or the peer has confirmed some
+   * (`outgoing`). On a narrow link, this keeps a large entry from causing an election. For a bulk message, the kind is
+   * `bulk` at both ends, and keeps it from being repeated.
    */
-  onTransfer?(peer: NodeId, channel: 'main' | 'bulk'): void;
+  onTransfer?(peer: NodeId, kind: 'incoming' | 'outgoing' | 'bulk'): void;
 }
 
 /**

@@ -24,7 +24,7 @@ export type PulseSocket = {
 export function watchPulse(
   { tcp, webSocket }: { readonly tcp: TcpSocket; readonly webSocket: PulseSocket },
   { pingIntervalMs, pingTimeoutMs }: PeerTransportLimits,
-  onTransfer: () => void,
+  onTransfer: (direction: 'incoming' | 'outgoing') => void,
 ): void {
   if (tcp.destroyed) return;
   let silentChecks = 0;
@@ -35,7 +35,7 @@ export function watchPulse(
   const confirm = (): void => {
     receiptDueMs = performance.now() + RECEIPT_INTERVAL_MS;
     if (webSocket.bufferedAmount === 0) webSocket.pong();
-    onTransfer();
+    onTransfer('incoming');
   };
   webSocket.on('ping', () => (isAnnounced = true));
   webSocket.on('message', () => {
@@ -44,7 +44,7 @@ export function watchPulse(
   });
   webSocket.on('pong', () => {
     isWhole = true;
-    onTransfer();
+    onTransfer('outgoing');
   });
   // Runs after the listener of `ws`, which has emitted whatever these bytes complete.
   tcp.on('data', () => {

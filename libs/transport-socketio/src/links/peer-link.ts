@@ -157,7 +157,7 @@ export class PeerLink {
     });
     this.#connection = connection;
     if (wire.tcp instanceof TLSSocket && !wire.tcp.destroyed) wire.tcp.setMaxSendFragment(TLS_RECORD_BYTES);
-    watchPulse(wire, limits, () => handlers.onTransfer?.(peer, 'main'));
+    watchPulse(wire, limits, (direction) => handlers.onTransfer?.(peer, direction));
     this.#bulk = this.#createBulkLink(wire);
     handlers.onPeerUp(peer);
     return connection;

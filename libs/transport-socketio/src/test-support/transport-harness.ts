@@ -17,7 +17,7 @@ export type TestNode = {
   readonly events: string[];
   readonly received: { readonly from: NodeId; readonly message: PeerMessage }[];
   readonly warnings: string[];
-  /** The channels on which a message was reported as partly across. */
+  /** The kinds of messages that were reported as partly across. */
   readonly transfers: Set<string>;
   url(): string;
 };
@@ -44,7 +44,7 @@ export async function startNode(
   });
   await transport.start({
     onMessage: (from, message) => received.push({ from, message }),
-    onTransfer: (_peer, channel) => transfers.add(channel),
+    onTransfer: (_peer, kind) => transfers.add(kind),
     onPeerUp: (peer) => events.push(`up ${peer}`),
     onPeerDown: (peer) => events.push(`down ${peer}`),
   });
