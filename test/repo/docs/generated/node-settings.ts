@@ -77,7 +77,7 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
       "Time between the leader's heartbeats. Keep it equal on all nodes, and raise it on slow links",
     ],
     LATCHKEY_ELECTION_TIMEOUT_MS: [
-      'Silence of the leader that starts an election; at least three heartbeats, and equal on all nodes',
+      'Silence of the leader that starts an election, or more during a slow transfer; at least three heartbeats, and equal on all nodes',
     ],
     LATCHKEY_SNAPSHOT_ENTRIES: ['Log entries between checkpoints'],
     LATCHKEY_HISTORY_REVISIONS: [`Revisions retained, up to ${size(MAX_HISTORY_BYTES).text}; 0 lifts both limits`],
