@@ -121,8 +121,8 @@ export const SLOW_NETWORK_MUTANTS = [
   {
     id: 'new-leader-hides',
     breaks: 'clients leave a new leader that was behind, and send their writes again',
-    file: 'libs/node-service/src/cluster/cluster-node.ts',
-    find: 'this.isBehind && leaderId !== this.parts.settings.nodeId ?',
+    file: 'libs/node-service/src/cluster/follower-check.ts',
+    find: 'this.isBehind && leaderId !== this.parts.replica.status().nodeId ?',
     replace: 'this.isBehind ?',
     tests: fullLinks('if the leader dies'),
   },

@@ -29,7 +29,7 @@ export class LargeRequests {
     if (bytes >= LARGE_BYTES) this.#ids.add(id);
   }
 
-  /** Whether the leader is working on one. Another node would only forward it there again. */
+  /** Whether the leader is working on one. Another node would only forward it there, and a leader that cannot serve steps down. */
   get isAtLeader(): boolean {
     return this.parts.isWithLeader?.() === true && this.#all().some(({ sent }) => sent);
   }

@@ -11,7 +11,8 @@ import {
 } from '../test-support/client-world.js';
 import { refusal } from '../test-support/fake-store.js';
 import { RETRY_BACKOFF } from './delayed-retries.js';
-import { MAX_ID_WINDOW, MAX_PENDING_REQUESTS, UNAVAILABLE_FAILOVER_MS } from './request-pipeline.js';
+import { MAX_ID_WINDOW, MAX_PENDING_REQUESTS } from './request-limits.js';
+import { UNAVAILABLE_FAILOVER_MS } from './request-pipeline.js';
 
 const MANY = 100;
 

@@ -13,20 +13,15 @@ import { FollowUps } from './follow-ups.js';
 import { startStay, type Stay } from './forwarding-time.js';
 import { buildFrames } from './frame-builder.js';
 import { LargeRequests } from './large-requests.js';
-import { isOutsideWindow, mayUseReserve, needsLeader } from './operation-traits.js';
+import { isOutsideWindow, needsLeader } from './operation-traits.js';
 import type { PendingRequest } from './pending-request.js';
 import { abandonmentError, byId, cancelledError, isThrottled, isWrite, refusalError } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
+import { isFullFor, MAX_ID_WINDOW, MAX_PENDING_REQUESTS } from './request-limits.js';
 import type { Call, CallOptions, ExactRequest, RequestPort } from './request-port.js';
 import { requestSize } from './request-size.js';
 import { UnansweredRequests } from './unanswered-requests.js';
 
-/** How far the newest request sent may be ahead of the oldest unanswered one; the node keeps 4,096 outcomes of a session. */
-export const MAX_ID_WINDOW = 2_048;
-/** How many requests may be in flight or waiting to be sent. One more is refused at once (OVERLOADED). */
-export const MAX_PENDING_REQUESTS = 65_536;
-/** Extra room above that limit for the requests that everything else depends on. */
-const RESERVED_REQUESTS = 4_096;
 const NO_OPTIONS: CallOptions = {};
 /** The client moves to another node if this one responds only with UNAVAILABLE for this long. */
 export const UNAVAILABLE_FAILOVER_MS = 300;
@@ -199,7 +194,7 @@ export class RequestPipeline implements RequestPort {
       reject(this.#closed ? new ClientClosedError() : this.#refusal);
       return null;
     }
-    if (this.#isFullFor(request)) {
+    if (isFullFor(request, this.#pending.size + this.#followUps.size)) {
       reject(
         new UnavailableError(`reached the limit of ${MAX_PENDING_REQUESTS} pending requests`, { code: 'OVERLOADED' }),
       );
@@ -229,12 +224,6 @@ export class RequestPipeline implements RequestPort {
     } else this.#admit(pending);
     this.#scheduleFlush();
     return pending;
-  }
-
-  #isFullFor(request: ClientRequest): boolean {
-    const unanswered = this.#pending.size + this.#followUps.size;
-    if (unanswered < MAX_PENDING_REQUESTS) return false;
-    return !mayUseReserve(request) || unanswered >= MAX_PENDING_REQUESTS + RESERVED_REQUESTS;
   }
 
   #admit(pending: PendingRequest): void {
@@ -309,7 +298,6 @@ export class RequestPipeline implements RequestPort {
     this.#stay ??= this.startStay(UNAVAILABLE_FAILOVER_MS);
     if (this.#stay() > 0) return;
     this.#stay = null;
-    // A leader that cannot serve steps down.
     if (this.#large.isAtLeader) return;
     // Deferred until this frame has been read to its end, because leaving the node resends every pending request.
     this.parts.clock.defer(() => this.parts.nodeUseless(body.message));

@@ -4,7 +4,7 @@ import { LEADERLESS_MS } from '../connection/failover-connection.js';
 import type { KvEvent } from '../kv/kv-client.js';
 import { A_MOMENT_MS, ClientWorld, NODE_1, NODE_2 } from '../test-support/client-world.js';
 import { refusal } from '../test-support/fake-store.js';
-import { MAX_PENDING_REQUESTS } from '../requests/request-pipeline.js';
+import { MAX_PENDING_REQUESTS } from '../requests/request-limits.js';
 import { WATCH_BUFFER_HIGH } from './watch-buffer.js';
 import { WATCH_REOPEN_MS } from './watch-hub.js';
 import type { WatchStream } from './watch-stream.js';

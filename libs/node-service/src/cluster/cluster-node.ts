@@ -196,16 +196,11 @@ export class ClusterNode {
   /** The leader as clients are told: none while this node is behind, because they leave a node without one. */
   get servingLeaderId(): NodeId | null {
     if (this.rescue !== null) return this.parts.settings.nodeId;
-    return this.announced(this.leaderId);
-  }
-
-  /** A node that was behind may be elected. Its clients would leave it only to have their requests forwarded back. */
-  private announced(leaderId: NodeId | null): NodeId | null {
-    return this.isBehind && leaderId !== this.parts.settings.nodeId ? null : leaderId;
+    return this.followerCheck.announced(this.leaderId);
   }
 
   onServingLeaderChanged(listener: (leaderId: NodeId | null) => void): void {
-    this.onLeaderChanged((leaderId) => listener(this.announced(leaderId)));
+    this.onLeaderChanged((leaderId) => listener(this.followerCheck.announced(leaderId)));
     this.followerCheck.onChanged(() => listener(this.servingLeaderId));
   }
 

@@ -1,3 +1,4 @@
+import type { NodeId } from '@latchkey/raft';
 import { ReplicaError, type Clock, type Replica, type Timer } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
 import { Listeners } from './listeners.js';
@@ -53,6 +54,11 @@ export class FollowerCheck {
   refusal(): ReplicaError | null {
     if (!this.isBehind || !this.follows()) return null;
     return new ReplicaError('NOT_LEADER', 'safe', `${BEHIND}; request not executed`);
+  }
+
+  /** A node that was behind may be elected. Its clients would leave it only to have their requests forwarded back. */
+  announced(leaderId: NodeId | null): NodeId | null {
+    return this.isBehind && leaderId !== this.parts.replica.status().nodeId ? null : leaderId;
   }
 
   private follows(): boolean {

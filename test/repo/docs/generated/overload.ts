@@ -1,4 +1,4 @@
-import { MAX_PENDING_REQUESTS } from '../../../../apps/sdk/src/requests/request-pipeline.js';
+import { MAX_PENDING_REQUESTS } from '../../../../apps/sdk/src/requests/request-limits.js';
 import { MAX_CONCURRENT_BACKUPS } from '../../../../apps/server/src/backup/backups.js';
 import { MAX_STALL_MS as MAX_BACKUP_STALL_MS } from '../../../../apps/server/src/backup/send-backup.js';
 import { HANDSHAKE_TIMEOUT_MS } from '../../../../apps/server/src/tls/client-tls.js';
