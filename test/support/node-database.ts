@@ -22,6 +22,9 @@ type TableLock = 'ACCESS EXCLUSIVE' | 'EXCLUSIVE';
 /** What `pg_terminate_backend` waits for at most. */
 const SESSION_END_MS = 60_000;
 
+/** Well below `deadlock_timeout`, which is 1 s. */
+const LOCK_ATTEMPT_MS = 200;
+
 const SIGNALS: Readonly<Record<StopMode, NodeJS.Signals>> = { fast: 'SIGINT', immediate: 'SIGQUIT', kill: 'SIGKILL' };
 
 /** The Postgres server of one node alone, and the wire between them: its faults reach nobody else. */
@@ -122,8 +125,10 @@ export class NodeDatabase implements AsyncDisposable {
     const { rows } = await client.query<{ readonly name: string }>(
       `SELECT format('%I.%I', schemaname, tablename) AS name FROM pg_tables WHERE schemaname = 'latchkey'`,
     );
-    await client.query('BEGIN');
-    await client.query(`LOCK TABLE ${rows.map(({ name }) => name).join(', ')} IN ${lock} MODE`);
+    // The node takes its locks in other orders. This session gives way before Postgres would pick a deadlock's victim.
+    await client.query(`SET lock_timeout = ${LOCK_ATTEMPT_MS}`);
+    const locking = `ROLLBACK; BEGIN; LOCK TABLE ${rows.map(({ name }) => name).join(', ')} IN ${lock} MODE`;
+    await waitFor('all tables of the store to be locked', () => client.query(locking));
     return () => client.end();
   }
 
