@@ -141,6 +141,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     acquisitions,
     clock,
     random,
+    standbys: options.standbys,
     status: () => status.status(),
     askLeader: (handler, question) => node.askLeader(handler, question),
   });

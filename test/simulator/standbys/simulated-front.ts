@@ -40,6 +40,8 @@ export class SimulatedFront {
   private hasBeenReady = false;
   /** Its node loads, and takes clients for their renewals. */
   private isRenewing = false;
+  /** A standby has ended its link since this process last served. */
+  private hasLostLink = false;
 
   constructor(
     private readonly context: StandbyWorld,
@@ -77,12 +79,15 @@ export class SimulatedFront {
     if (this.isRenewing && node !== this.node) dropAll(this.served);
     [this.mode, this.node] = [route.type, node];
     this.isRenewing = route.type === 'hold' && node !== null && node.service.early.loading !== null;
-    if ((route.type === 'refuse' && !route.keepsClients) || route.type === 'forward') dropAll(this.served);
+    if (route.type === 'serve') this.hasLostLink = false;
+    if ((route.type === 'refuse' && (!route.keepsClients || this.hasLostLink)) || route.type === 'forward')
+      dropAll(this.served);
     this.readiness = route.type === 'forward' ? route.readiness : 'ofTarget';
     if (route.type === 'refuse' || typeof this.readiness === 'object') this.readyUntilMs = 0;
     const target = route.type === 'forward' ? this.host.frontOf(route.target.publicKey) : undefined;
     if ((route.type !== 'hold' || this.isRenewing) && target !== this.link?.target) {
       dropAll(this.forwarded);
+      if (this.link?.isUp === true && !this.isApart) this.link.target.linkEnded();
       this.link = target ? { target, isUp: false, silentMs: 0, retryMs: POLL_MS, isReady: false } : null;
     }
     this.reconsider();
@@ -96,6 +101,13 @@ export class SimulatedFront {
   ended(peersLearn: boolean): void {
     this.isReset = peersLearn;
     for (const visitors of [this.waiting, this.served, this.forwarded]) dropAll(visitors, peersLearn);
+  }
+
+  private linkEnded(): void {
+    this.host.process.run(() => {
+      this.hasLostLink = true;
+      if (this.mode === 'refuse') dropAll(this.served);
+    });
   }
 
   private get takesClients(): boolean {

@@ -245,13 +245,14 @@ export class StandbyHost {
   }
 }
 
-function withoutKeys(election: Standbys): Standbys {
+function withoutKeys(election: Election): Standbys {
   return {
+    onCutOff: election.onCutOff,
     get cutOffBy() {
       return election.cutOffBy;
     },
     get isDatabaseSlow() {
-      return election.isDatabaseSlow === true;
+      return election.isDatabaseSlow;
     },
     get roundTripMs() {
       return election.roundTripMs;

@@ -33,7 +33,7 @@ export const repeatsOneIncident = (seed: number): boolean => seed % 100 === 0;
 /** The profile `standbys`: two or three processes on one store, and their incidents, either one at a time or overlapping. */
 export class Standbys {
   private readonly context: StandbyWorld;
-  private readonly platform: Platform;
+  readonly platform: Platform;
   private readonly laws: TakeoverLaws;
   /** Draws the incidents, so that a change of timing in the product leaves them as they are. */
   private readonly story: Random;

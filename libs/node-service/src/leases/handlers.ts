@@ -7,6 +7,7 @@ import { instanceFields, instanceOf } from '../instances/wire-instance.js';
 import { lostTokens } from '../locks/lost-tokens.js';
 import { leaseNotFound } from '../requests/failures.js';
 import { anyIdentity, type Call, type HandlerParts, type Handlers } from '../requests/handler.js';
+import { renewUnlessCutOff } from '../standby/short-leases.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { abandonLease } from './abandon-lease.js';
 import { retimeLease } from './lease-time.js';
@@ -31,7 +32,13 @@ export const LEASE_HANDLERS = {
     toResult: ({ type, revision }) => (type === 'leaseEnded' ? { revision } : null),
   },
   leaseAbandon: { needs: ownsLease, run: abandonLease },
-  leaseKeepAlive: { needs: ownsLease, respond: keepAlive },
+  leaseKeepAlive: {
+    needs: ownsLease,
+    respond: (parts, request) =>
+      renewUnlessCutOff(parts.standbys, parts.reader.lease(leaseId(request.id))?.ttlMs, () =>
+        keepAlive(parts, request),
+      ),
+  },
   leaseRetime: { needs: ownsLease, run: retimeLease },
   leaseInfo: { needs: ownsLease, respond: leaseInfo },
   leaseList: {

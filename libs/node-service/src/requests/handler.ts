@@ -9,6 +9,7 @@ import type { SettingsWrite } from '../config/planner/review.js';
 import type { PastValues } from '../history/past-values.js';
 import type { LockView } from '../locks/lock-view.js';
 import type { RollCall } from '../rollouts/roll-call.js';
+import type { Standbys } from '../standby/standbys.js';
 import type { WireError } from '../wire/wire-error.js';
 import type { ReadSink } from './read-sink.js';
 import type { HandlerName } from '../cluster/leader-request-router.js';
@@ -21,6 +22,7 @@ export type HandlerParts = {
   readonly rollCall: RollCall;
   readonly config: ConfigParts;
   readonly clock: Clock;
+  readonly standbys?: Standbys | undefined;
   readonly readBarrier: () => Promise<unknown>;
   /** Resolves once the cluster has this version, by default 5. @throws WireError */
   readonly requireUpgrade: (feature: string, version?: number) => Promise<void>;

@@ -1,4 +1,5 @@
 import type { Clock, ProcessEntry, ProcessState, Roster, RosterView } from '@latchkey/replica';
+import { Listeners } from '../cluster/listeners.js';
 import { RESCUING } from '../cluster/rescue.js';
 import type { PartLogger } from '../ports/loggers.js';
 import type { RandomSource } from '../ports/random.js';
@@ -44,6 +45,8 @@ const hasLoaded = ({ store }: Candidacy): boolean => store === 'sound' || store 
  * who serves, so a wrong guess costs a pause. See docs/internals/decisions/0041-standbys.md.
  */
 export class Election implements Standbys {
+  private readonly cutOffs = new Listeners<string>();
+  readonly onCutOff = this.cutOffs.add;
   private readonly watch: RosterWatch;
   private readonly heartbeat: Heartbeat;
   private readonly succession: Succession;
@@ -360,6 +363,7 @@ export class Election implements Standbys {
     const route = this.route();
     if (route.type !== 'hold') this.target = route.type === 'forward' ? route.target.publicKey : null;
     this.parts.host.route(route);
+    if (this.cutOffBy !== null) this.cutOffs.tell(this.cutOffBy);
   }
 
   private route(): Route {
@@ -368,8 +372,8 @@ export class Election implements Standbys {
     const hasNode =
       this.state === 'active' && (!this.isStopping || (this.isLingering && view.owner === this.current?.id));
     // A standby needs no database to forward.
-    if (this.heartbeat.isCutOff && (this.hasClaim || !host.reachesTarget())) {
-      const reason = this.trouble?.summary ?? 'the database does not answer';
+    const reason = this.cutOffBy;
+    if (reason !== null && (this.hasClaim || !host.reachesTarget())) {
       const keepsClients = hasNode && this.trouble === null && !this.heartbeat.isPresumedDead;
       return { type: 'refuse', reason, hasNode, keepsClients };
     }

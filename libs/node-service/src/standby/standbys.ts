@@ -14,6 +14,8 @@ export type KnownProcess = ListedProcess & {
 export interface Standbys {
   /** Why this process has lost the database, so that another may have replaced it; null while it has not. */
   readonly cutOffBy: string | null;
+  /** Adds a listener for when `cutOffBy` is set, and returns a function that removes it. */
+  readonly onCutOff?: (listener: (reason: string) => void) => () => void;
   /** Its heartbeats are slow, but arrive. */
   readonly isDatabaseSlow?: boolean;
   /** The duration of the quickest recent heartbeat; 0 until there have been a few. */
