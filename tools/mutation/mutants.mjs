@@ -1142,8 +1142,8 @@ export const MUTANTS = [
     breaks: 'clients stay with a follower that cannot catch up',
     file: 'libs/node-service/src/cluster/cluster-node.ts',
     tests: ['test/simulator/unserving-nodes.system.test.ts'],
-    find: 'return this.followerCheck.announced(this.leaderId);',
-    replace: 'return this.leaderId;',
+    find: '? this.followerCheck.announced(this.leaderId)',
+    replace: '? this.leaderId',
   },
   {
     id: 'follower-never-checked',

@@ -239,4 +239,28 @@ export const SLOW_NETWORK_MUTANTS = [
     replace: 'PATIENCE_WRITES = 0',
     tests: ['libs/node-service/src/cluster/follower-check.test.ts'],
   },
+  {
+    id: 'unapplied-write-repeated',
+    breaks: 'a large write enters the log again while its first copy is being replicated',
+    file: 'libs/replica/src/driver/effect-runner.ts',
+    find: 'parts.repeats.appended(effect.entries);',
+    replace: '',
+    tests: ['test/simulator/repeated-writes.test.ts'],
+  },
+  {
+    id: 'applied-write-repeated',
+    breaks: 'a large write enters the log again after it has been applied',
+    file: 'libs/node-service/src/cluster/repeated-writes.ts',
+    find: ' || machine.hasExecuted(origin.leaseId, each)',
+    replace: '',
+    tests: ['libs/node-service/src/cluster/repeated-writes.test.ts'],
+  },
+  {
+    id: 'short-lease-kept-waiting',
+    breaks: 'a process without its database keeps a client whose lease cannot wait',
+    file: 'libs/node-service/src/standby/short-leases.ts',
+    find: 'SHORT_TTL_MS = 7_500',
+    replace: 'SHORT_TTL_MS = 0',
+    tests: ['test/simulator/lost-database.system.test.ts'],
+  },
 ];

@@ -82,7 +82,7 @@ export const STANDBY_MUTANTS = [
     id: 'cut-off-owner-keeps-clients',
     breaks: 'clients wait at a process that has been replaced',
     ...ELECTION,
-    find: 'this.heartbeat.isCutOff && (',
+    find: 'reason !== null && (',
     replace: 'false && (',
   },
   {

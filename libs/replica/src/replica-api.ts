@@ -63,6 +63,12 @@ export type ReplicaOptions<Outcome> = {
    * Nodes compare their hashes only if both this and `identity` are set (FAILURE-MODES 34).
    */
   readonly stateHash?: () => string;
+  /**
+   * Called before a large command is forwarded or appended, with the larger commands that the log has and this node has
+   * not applied. Each command is the same array in every call. Returns a shorter command to use instead, or null. That
+   * one must be safe even if none of `unapplied` is ever committed.
+   */
+  readonly withoutRepeats?: (command: Uint8Array, unapplied: readonly Uint8Array[]) => Uint8Array | null;
   /** If null, no checkpoints are taken: the log is never compacted, and a restart replays all of it. */
   readonly checkpoints: CheckpointOptions<Outcome> | null;
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-export { BASE_CLUSTER_VERSION, BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from './behaviour-flags.js';
+export { BASE_CLUSTER_VERSION, BEHAVIOURS, CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from './behaviour-flags.js';
 export { needsOfCommand, versionOfCommand } from './command-table.js';
 export { versionOfBatch, versionOfRows } from './cluster/required-version.js';
 export { isCold, pastValueBytes } from './mvcc/cold-record.js';
@@ -64,14 +64,16 @@ export { raiseRevisions, RESTORE_REVISION_STEP } from './checkpoint/raise-revisi
 export { decodeMeta, metaRow, type StateMeta } from './rows/section-rows.js';
 export type {
   ApplyResult,
+  EntryMeta,
   LeaseInfo,
   PastRangeResult,
   QueueEntryInfo,
   RangeQuery,
   RangeResult,
+  StateMachineOptions,
   StateReader,
 } from './state-machine-api.js';
-export { StateMachine, type EntryMeta, type StateMachineOptions } from './state-machine.js';
+export { StateMachine } from './state-machine.js';
 export { MAX_PAGE_BYTES, MAX_PAGE_ROWS } from './checkpoint/state-changes.js';
 export type { StateRestore } from './checkpoint/state-restore.js';
 export { recordOfRow, versionKey } from './rows/version-rows.js';

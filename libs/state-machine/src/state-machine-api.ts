@@ -16,6 +16,21 @@ import type { ReadersReader } from './rollouts/readers.js';
 import type { RolloutsReader } from './rollouts/rollouts.js';
 import type { SyncRecordsReader } from './sync/sync-records.js';
 
+/** The position and timestamp of a log entry. */
+export type EntryMeta = {
+  readonly index: number;
+  readonly term: number;
+  /** Leader's wall clock, ms since 1970; shown to users, and decides whether a token has expired. */
+  readonly proposedAtMs: number;
+};
+
+export type StateMachineOptions = {
+  /** How many bytes of superseded values may stay in memory after a checkpoint has saved them. */
+  readonly maxHotHistoryBytes?: number;
+  /** See `beginApply`. By default a full frame of puts fits in one step. With 0 every entry pauses wherever it can. */
+  readonly workPerStep?: number | undefined;
+};
+
 /** Everything one log entry did. */
 export type ApplyResult = {
   /** One per command, in order. */

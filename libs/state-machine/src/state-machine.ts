@@ -13,6 +13,7 @@ import type { Refusal } from './outcomes.js';
 import { takeStateChanges } from './checkpoint/state-changes.js';
 import type {
   ApplyResult,
+  EntryMeta,
   LeaseInfo,
   EventLimits,
   NamePage,
@@ -22,6 +23,7 @@ import type {
   FoundEntry,
   RangeQuery,
   RangeResult,
+  StateMachineOptions,
   StateReader,
 } from './state-machine-api.js';
 import { StateRestore } from './checkpoint/state-restore.js';
@@ -38,21 +40,6 @@ import { UnfinishedEntry } from './apply/unfinished-entry.js';
 import type { QueueReader } from './locks/queue-reader.js';
 import type { KeySpace } from './mvcc/key-space.js';
 import type { SyncRecordsReader } from './sync/sync-records.js';
-
-/** The position and timestamp of a log entry. */
-export type EntryMeta = {
-  readonly index: number;
-  readonly term: number;
-  /** Leader's wall clock, ms since 1970; shown to users, and decides whether a token has expired. */
-  readonly proposedAtMs: number;
-};
-
-export type StateMachineOptions = {
-  /** How many bytes of superseded values may stay in memory after a checkpoint has saved them. */
-  readonly maxHotHistoryBytes?: number;
-  /** See `beginApply`. By default a full frame of puts fits in one step. With 0 every entry pauses wherever it can. */
-  readonly workPerStep?: number | undefined;
-};
 
 type Entry = EntryMeta & { readonly command: Uint8Array };
 
@@ -230,6 +217,11 @@ export class StateMachine implements StateReader {
     this.#lastTerm = term;
     this.#state.hash.mixNumber(index);
     this.#state.hash.mixNumber(term);
+  }
+
+  /** Whether the session has executed this request, so that another command with its sequence would not run. */
+  hasExecuted(session: LeaseId, sequence: number): boolean {
+    return this.#state.sessions.recall(session, sequence) !== null;
   }
 
   /** The key space that readers see, which hides an unfinished entry. */

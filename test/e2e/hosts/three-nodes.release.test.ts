@@ -1,8 +1,10 @@
 // @module-tag hosts
 // @module-tag postgres
-import { readFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { setTimeout } from 'node:timers/promises';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { fileCleanups } from '../../support/file-cleanups.js';
 import { stopOnHost } from '../../support/hosts/host.js';
 import { Network } from '../../support/hosts/network.js';
@@ -11,6 +13,9 @@ import { waitFor } from '../../support/wait-for.js';
 import { Site } from './site.js';
 
 const NODES = ['n1', 'n2', 'n3'];
+const LARGE_ENTRIES = 'SELECT count(*) FROM latchkey.log_batch WHERE length(bytes) > 300000';
+/** A client gives up a silent connection by then, and its session outlasts that. */
+const RECONNECTS_WITHIN_MS = 4_200;
 const databases = new Map<string, string>();
 let network: Network;
 let site: Site;
@@ -83,6 +88,21 @@ describe('three nodes on separate hosts, with TLS and a Postgres each', () => {
     await expectToCatchUp(former);
     expect(report).toMatch(/look-up|no problems found/);
     expect(report).not.toMatch(/proxy|slow disk|timeout/);
+  });
+
+  it('logs a large write once although its client has to send it again', async () => {
+    onTestFinished(() => network.heal());
+    const first = await leader();
+    for (const name of NODES) if (name !== first) await network.narrow(name, 1_000);
+    const copies = async () => Number(await site.sql(first, LARGE_ENTRIES));
+    writeFileSync(join(network.folder, 'once'), randomBytes(400_000));
+    const written = site.cli('kv put once - --timeout 90s < once');
+    await expect.poll(copies).toBe(1);
+    await network.cutOff('admin');
+    await setTimeout(RECONNECTS_WITHIN_MS);
+    await network.heal();
+    await written;
+    expect(await copies()).toBe(1);
   });
 
   it('lets a follower catch up on 2 MB at 1 Mbit/s', async () => {

@@ -37,6 +37,7 @@ import {
   REPLICA_LIMITS,
   SOLE_VOTER_LIMITS,
 } from './replica-options.js';
+import { repeatedWrites } from './repeated-writes.js';
 import { refuseInRescue, type Rescue } from './rescue.js';
 import { Rest } from './rest.js';
 import { VERSION } from './version.js';
@@ -140,6 +141,7 @@ export class ClusterNode {
       configuredAddresses: knownPeers(settings),
       stateMachine: this.state,
       stateHash: () => machine.stateHash,
+      withoutRepeats: repeatedWrites(machine),
       checkpoints: { store: stores.checkpoints, stateMachine: this.state, ...checkpointOptions(settings) },
       clock,
       observer: events,
@@ -195,8 +197,7 @@ export class ClusterNode {
 
   /** The leader as clients are told: none while this node is behind, because they leave a node without one. */
   get servingLeaderId(): NodeId | null {
-    if (this.rescue !== null) return this.parts.settings.nodeId;
-    return this.followerCheck.announced(this.leaderId);
+    return this.rescue === null ? this.followerCheck.announced(this.leaderId) : this.parts.settings.nodeId;
   }
 
   onServingLeaderChanged(listener: (leaderId: NodeId | null) => void): void {

@@ -12,6 +12,7 @@ import { PeerRoster } from '../peer-roster.js';
 import type { Clock } from '../ports/clock.js';
 import type { PeerMessage } from '../ports/peer-transport.js';
 import { ProposalIntake } from '../proposals/proposal-intake.js';
+import { Repeats } from '../proposals/repeats.js';
 import { ReadRounds } from '../requests/read-rounds.js';
 import type { ReplicaOptions } from '../replica-api.js';
 import type { ReplicaError } from '../replica-error.js';
@@ -24,6 +25,7 @@ export type DriverParts<Outcome> = {
   readonly own: OwnProposals<Outcome>;
   readonly forwarded: ForwardedProposals;
   readonly intake: ProposalIntake<Outcome>;
+  readonly repeats: Repeats;
   readonly applier: Applier<Outcome>;
   readonly appliedWaiters: AppliedWaiters;
   readonly reads: ReadRounds;
@@ -62,10 +64,12 @@ export function createDriverParts<Outcome>(
     onOwnOutcome: (sequence, outcome) => own.resolve(sequence, outcome),
     stateHash: options.stateHash,
   });
+  const repeats = new Repeats(options.withoutRepeats, applier);
   return {
     own,
     forwarded,
-    intake: new ProposalIntake(own, forwarded),
+    intake: new ProposalIntake(own, forwarded, repeats),
+    repeats,
     applier,
     appliedWaiters: new AppliedWaiters(),
     reads: new ReadRounds({
@@ -225,7 +229,7 @@ export function routeToLeader<Outcome>(
     for (const { proposalId } of proposals) intake.refused(proposalId, 'overloaded');
     return [];
   }
-  if (own.hasUnrouted) own.forwardTo(leader);
+  if (own.hasUnrouted) own.forwardTo(leader, parts.repeats);
   return [];
 }
 

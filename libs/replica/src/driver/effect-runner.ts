@@ -28,6 +28,7 @@ export function runEffect<Outcome>(scope: EffectScope<Outcome>, effect: Effect):
   switch (effect.type) {
     case 'persist':
       if (mayChangeMembership(effect)) parts.roster.logChanged();
+      parts.repeats.appended(effect.entries);
       return run.persist(effect);
     case 'send':
       return run.send(effect);

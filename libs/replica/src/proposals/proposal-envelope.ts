@@ -56,6 +56,14 @@ export function resealProposal(envelope: Uint8Array, sequence: number): Uint8Arr
   return copy;
 }
 
+/** A new envelope with the same header. */
+export function withCommand(envelope: Uint8Array, command: Uint8Array): Uint8Array {
+  const changed = new Uint8Array(ENVELOPE_HEADER_BYTES + command.byteLength);
+  changed.set(envelope.subarray(0, ENVELOPE_HEADER_BYTES));
+  changed.set(command, ENVELOPE_HEADER_BYTES);
+  return changed;
+}
+
 export function stampLeaderTerm(envelope: Uint8Array, leaderTerm: number): void {
   writeUint48(envelope, LEADER_TERM_OFFSET, leaderTerm);
 }

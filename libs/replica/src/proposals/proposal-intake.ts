@@ -4,6 +4,7 @@ import type { KnownLeader } from '../leader-view.js';
 import type { OwnProposals } from './own-proposals.js';
 import type { PendingProposal } from './pending-proposals.js';
 import { stampProposedAt } from './proposal-envelope.js';
+import { isLarge, type Repeats } from './repeats.js';
 
 /** Combines one turn's local and forwarded proposals into one `propose` input, and routes the core's responses back. */
 export class ProposalIntake<Outcome> {
@@ -16,6 +17,7 @@ export class ProposalIntake<Outcome> {
   constructor(
     private readonly own: OwnProposals<Outcome>,
     private readonly forwarded: ForwardedProposals,
+    private readonly repeats: Repeats,
   ) {}
 
   /** The next batch for this leader to append, possibly empty. The core responds to all of it before the next call. */
@@ -47,7 +49,13 @@ export class ProposalIntake<Outcome> {
 
   private add(proposals: Proposal[], envelope: Uint8Array, wallTimeMs: number): void {
     stampProposedAt(envelope, wallTimeMs);
-    proposals.push({ proposalId: proposalId(this.nextId), data: envelope });
+    const data = isLarge(envelope)
+      ? this.repeats.shortened(
+          envelope,
+          proposals.map((each) => each.data),
+        )
+      : envelope;
+    proposals.push({ proposalId: proposalId(this.nextId), data });
     this.nextId += 1;
   }
 }

@@ -9,7 +9,8 @@ import { decodeMeta, metaRow } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { decodeVersionRow } from '../rows/version-rows.js';
 import type { StateReader } from '../state-machine-api.js';
-import { StateMachine, type EntryMeta } from '../state-machine.js';
+import { StateMachine } from '../state-machine.js';
+import type { EntryMeta } from '../state-machine-api.js';
 import { noteEffect, type Tail } from './command-effects.js';
 import { QueueActivity } from './queue-activity.js';
 

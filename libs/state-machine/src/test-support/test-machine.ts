@@ -3,7 +3,8 @@ import { encodeCommandBatch } from '../codec/command-batch-codec.js';
 import type { Command, CommandOrigin } from '../commands.js';
 import type { Outcome } from '../outcomes.js';
 import type { ApplyResult } from '../state-machine-api.js';
-import { StateMachine, type StateMachineOptions } from '../state-machine.js';
+import { StateMachine } from '../state-machine.js';
+import type { StateMachineOptions } from '../state-machine-api.js';
 import { lease } from './commands.js';
 
 const FIRST_WALL_CLOCK_MS = 1_700_000_000_000;
