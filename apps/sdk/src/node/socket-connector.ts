@@ -96,6 +96,20 @@ class ClientWebSocket extends NodeWebSocket {
   }
 
   /**
+   * A ping can wait behind a large response until both ends time out. So when one is nearly due, any bytes count as that
+   * ping. The node takes the pong although it has not asked, and starts its interval again.
+   */
+  takeBytesForPings(pingIntervalMs: number): void {
+    let pingedAtMs = nodeClock.nowMs();
+    this.on('packet', ({ type }) => {
+      if (type === 'ping') pingedAtMs = nodeClock.nowMs();
+    });
+    this.#wire?.on('data', () => {
+      if (nodeClock.nowMs() - pingedAtMs >= pingIntervalMs / 2) this.onPacket({ type: 'ping' });
+    });
+  }
+
+  /**
    * Destroys the socket if the node does not close it in time. The `closeTimeout` option of `ws` would do this, but
    * older versions lack it and fake timers stop it.
    */
@@ -129,7 +143,11 @@ class SocketConnection implements Connection {
     });
     socket.on('disconnect', (reason) => this.#end(reason, null));
     socket.connect();
-    socket.io.engine.on('message', (message: string | Buffer) => {
+    const { engine } = socket.io;
+    engine.once('handshake', ({ pingInterval }) => {
+      if (engine.transport instanceof ClientWebSocket) engine.transport.takeBytesForPings(pingInterval);
+    });
+    engine.on('message', (message: string | Buffer) => {
       // Text messages belong to Socket.IO itself.
       if (typeof message === 'string') return;
       if (this.#early === null) this.#hear(message);

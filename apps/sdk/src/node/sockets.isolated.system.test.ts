@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { eventually } from '../../../../test/support/eventually.js';
+import { slowLinkTo } from '../../../../test/support/slow-link.js';
 import { SHORT_TIMEOUT_MS } from '../../../../test/support/stalls.js';
 import { connect } from '../connect.js';
 import { CONNECT_TIMEOUT_MS } from '../connection/node-connection.js';
@@ -64,6 +65,22 @@ describe('the client over real sockets', () => {
       gateway.writes('put').flatMap((requests) => requests.map(([id]) => id));
     expect(ids(other)).toEqual(ids(used));
     expect(cluster.executed).toHaveLength(MANY);
+  });
+
+  it('receives a response that holds the pings up for longer than both ends wait for them', async () => {
+    const pings = { pingInterval: 200, pingTimeout: SHORT_TIMEOUT_MS };
+    const gateway = new SocketGateway(new FakeCluster(nodeClock, []), pings);
+    opened.gateways.push(gateway);
+    const link = await slowLinkTo(Number(new URL(await gateway.listen()).port), {});
+    const client = await connect({ endpoints: [link.url], requestTimeoutMs: 6 * SHORT_TIMEOUT_MS });
+    opened.clients.push(client);
+    const disconnected = vi.fn();
+    client.on('disconnected', disconnected);
+    const value = new Uint8Array(400_000);
+    await client.kv.put('large', value);
+    link.bytesPerMs = value.length / (1.5 * SHORT_TIMEOUT_MS);
+    expect((await client.kv.get('large'))?.value.length).toBe(value.length);
+    expect(disconnected).not.toHaveBeenCalled();
   });
 
   it('hears an answer that came in time, however long the event loop was held up', async () => {

@@ -23,14 +23,19 @@ export class SocketGateway {
   losesAnswers = false;
   readonly #packr = new Packr({ useRecords: false });
   readonly #http = createServer();
-  readonly #io = new Server(this.#http, {
-    path: CLIENT_SOCKET_PATH,
-    parser,
-    transports: ['websocket'],
-    serveClient: false,
-  });
+  readonly #io: Server;
 
-  constructor(private readonly cluster: FakeCluster) {
+  constructor(
+    private readonly cluster: FakeCluster,
+    pings: { readonly pingInterval?: number; readonly pingTimeout?: number } = {},
+  ) {
+    this.#io = new Server(this.#http, {
+      path: CLIENT_SOCKET_PATH,
+      parser,
+      transports: ['websocket'],
+      serveClient: false,
+      ...pings,
+    });
     this.#io.use((socket, next) => {
       if (socket.handshake.auth['protocolVersion'] === PROTOCOL_VERSION) return next();
       const details = { code: 'PROTOCOL_VERSION', message: 'unknown version', retry: 'never', details: {} };
