@@ -64,3 +64,31 @@ describe.each(SEEDS)('a large write on narrow links, seed %i', (seed) => {
     });
   });
 });
+
+describe.each(SEEDS)('a large write to a leader that is replaced before it commits, seed %i', (seed) => {
+  it.each(['the leader', 'every node'])('stays ahead of the next write of a client that knows %s', async (known) => {
+    const cluster = new Cluster(seed, 3);
+    cluster.clientLinks = { announcing: 1 };
+    const { world } = cluster;
+    await cluster.pass(3_000);
+    const { leader } = cluster;
+    const client = await cluster.finish(cluster.connect(known === 'the leader' ? [leader] : world.nodes));
+    await cluster.finish(client.kv.put('document', 'first'));
+    await cluster.pass(500);
+    const setCut = (isCut: boolean): void => {
+      for (const { id } of world.nodes.filter((node) => node !== leader)) {
+        world.network.setBlocked({ from: leader.id, to: id }, isCut, 'never');
+        world.network.setBlocked({ from: id, to: leader.id }, isCut, 'never');
+      }
+    };
+
+    setCut(true);
+    const written = client.kv.put('document', new Uint8Array(UNEXAMINED_BYTES + 1));
+    await cluster.pass(5);
+    const deleted = client.kv.delete('document');
+    await cluster.pass(new Random(seed, 'cut').between(1_500, 3_500));
+    setCut(false);
+    await cluster.finish(Promise.all([written, deleted]));
+    expect(await cluster.finish(client.kv.get('document'))).toBeNull();
+  });
+});

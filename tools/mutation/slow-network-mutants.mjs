@@ -248,6 +248,14 @@ export const SLOW_NETWORK_MUTANTS = [
     tests: ['test/simulator/repeated-writes.test.ts'],
   },
   {
+    id: 'doomed-write-stood-in-for',
+    breaks: "a deposed leader takes its uncommitted entry for the first copy, so a client's later write overtakes",
+    file: 'libs/replica/src/proposals/repeats.ts',
+    find: 'this.lastTerm === leaderTermOf(envelope)',
+    replace: 'true',
+    tests: ['test/simulator/repeated-writes.test.ts'],
+  },
+  {
     id: 'applied-write-repeated',
     breaks: 'a large write enters the log again after it has been applied',
     file: 'libs/node-service/src/cluster/repeated-writes.ts',

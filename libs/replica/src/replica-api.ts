@@ -64,9 +64,9 @@ export type ReplicaOptions<Outcome> = {
    */
   readonly stateHash?: () => string;
   /**
-   * Called before a large command is forwarded or appended, with the larger commands that the log has and this node has
-   * not applied. Each command is the same array in every call. Returns a shorter command to use instead, or null. That
-   * one must be safe even if none of `unapplied` is ever committed.
+   * Called before a large command is forwarded or appended. Returns a shorter command to use instead, or null. If that
+   * is committed, all of `unapplied` are applied before it. They are the larger commands that this node has not applied
+   * yet, each the same array in every call.
    */
   readonly withoutRepeats?: (command: Uint8Array, unapplied: readonly Uint8Array[]) => Uint8Array | null;
   /** If null, no checkpoints are taken: the log is never compacted, and a restart replays all of it. */

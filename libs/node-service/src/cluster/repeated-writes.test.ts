@@ -73,7 +73,7 @@ describe('a write that a session sends again', () => {
     fc.assert(property, { seed: 106, numRuns: 200 });
   });
 
-  it('can be sent once more if the first copy is never committed', () => {
+  it('can be sent once more if the session does not remember its first copy', () => {
     const { apply, shorten, state } = started();
     const standIn = shorten(batch(1, [1]), [batch(1, [1])]) ?? expect.fail('not shortened');
     expect(apply(standIn)).toMatchObject([{ type: 'refused', code: 'SCHEMA_CHANGED' }]);

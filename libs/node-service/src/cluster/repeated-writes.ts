@@ -9,8 +9,8 @@ import {
 } from '@latchkey/state-machine';
 
 /**
- * Takes the place of a write that its session has sent before, and gets the outcome that the session remembers. If there
- * is none, it is refused as SCHEMA_CHANGED, which is not remembered and has the write sent again. It needs no permission.
+ * Takes the place of a write that its session has sent before, and gets the outcome that the session remembers. Some
+ * refusals are not remembered: it is then refused as SCHEMA_CHANGED, which has the write sent again. It needs no permission.
  */
 const STAND_IN: Command = {
   type: 'schemaChecked',
@@ -19,7 +19,7 @@ const STAND_IN: Command = {
   command: { type: 'transaction', comparisons: [], success: [], failure: [] },
 };
 
-/** Returns the node's `ReplicaOptions.withoutRepeats`. A wrong match costs a retry, and never an effect. */
+/** Returns the node's `ReplicaOptions.withoutRepeats`. */
 export function repeatedWrites(
   machine: Pick<StateMachine, 'hasExecuted'>,
 ): (command: Uint8Array, unapplied: readonly Uint8Array[]) => Uint8Array | null {

@@ -49,6 +49,7 @@ export function runEffect<Outcome>(scope: EffectScope<Outcome>, effect: Effect):
       leadership.changed({ role: effect.role, term: effect.term, leaderId: effect.leaderId });
       return scope.schedule();
     case 'installSnapshot':
+      parts.repeats.restart([]);
       parts.roster.logChanged();
       invariant(checkpoints !== null, 'a snapshot came to a node without a checkpoint store');
       return checkpoints.takenByCore(run, effect, scope.identity?.snapshotAccepted(effect.snapshot.index));

@@ -128,7 +128,7 @@ export class ReplicaDriver<Outcome> {
     this.durable.watermark.loaded(durable);
     this.options.identity?.witness?.erase();
     this.parts.applier.restart(durable.checkpoint ?? durable.base);
-    this.parts.repeats.appended(durable.entries);
+    this.parts.repeats.restart(durable.entries);
     this.runCount += 1;
     this.commitNotices.begin();
     const core = this.createCore(durable, this.options.clock.nowMs(), { runNumber: this.runCount, ...coreStart });

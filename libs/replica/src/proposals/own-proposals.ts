@@ -14,7 +14,7 @@ import { noLeader, overloaded, PendingProposals, type PendingProposal } from './
 import type { PeerSender } from '../peer-sender.js';
 import type { Clock } from '../ports/clock.js';
 import { resealProposal, sealProposal, stampLeaderTerm } from './proposal-envelope.js';
-import { isLarge, type Repeats } from './repeats.js';
+import type { Repeats } from './repeats.js';
 import type { ProposeOptions } from '../replica-api.js';
 import { ReplicaError } from '../replica-error.js';
 
@@ -174,8 +174,7 @@ export class OwnProposals<Outcome> {
     let message: Uint8Array[] = [];
     let byteCount = 0;
     for (const proposal of this.takeFor(view)) {
-      const whole = proposal.envelope;
-      const envelope = isLarge(whole) ? repeats.shortened(whole, this.sentBefore(proposal)) : whole;
+      const envelope = repeats.shortened(proposal.envelope);
       if (message.length > 0 && byteCount + envelope.byteLength > MAX_FORWARD_MESSAGE_BYTES) {
         this.options.transport.send(view.leaderId, {
           type: 'forwardProposals',
@@ -307,13 +306,6 @@ export class OwnProposals<Outcome> {
   failAll(unsent: ReplicaError, reason: string): void {
     this.unrouted = [];
     this.pending.failAll(unsent, reason);
-  }
-
-  /** The undecided proposals that went to the same leader before this one. */
-  private sentBefore({ sequence, route }: PendingProposal<Outcome>): Uint8Array[] {
-    return this.pending
-      .sent((other, { term }) => term === route?.term && other.sequence < sequence)
-      .map(({ envelope }) => envelope);
   }
 
   private waitForAnotherLeader(proposal: PendingProposal<Outcome>): void {

@@ -4,7 +4,7 @@ import type { KnownLeader } from '../leader-view.js';
 import type { OwnProposals } from './own-proposals.js';
 import type { PendingProposal } from './pending-proposals.js';
 import { stampProposedAt } from './proposal-envelope.js';
-import { isLarge, type Repeats } from './repeats.js';
+import type { Repeats } from './repeats.js';
 
 /** Combines one turn's local and forwarded proposals into one `propose` input, and routes the core's responses back. */
 export class ProposalIntake<Outcome> {
@@ -49,13 +49,7 @@ export class ProposalIntake<Outcome> {
 
   private add(proposals: Proposal[], envelope: Uint8Array, wallTimeMs: number): void {
     stampProposedAt(envelope, wallTimeMs);
-    const data = isLarge(envelope)
-      ? this.repeats.shortened(
-          envelope,
-          proposals.map((each) => each.data),
-        )
-      : envelope;
-    proposals.push({ proposalId: proposalId(this.nextId), data });
+    proposals.push({ proposalId: proposalId(this.nextId), data: this.repeats.shortened(envelope) });
     this.nextId += 1;
   }
 }

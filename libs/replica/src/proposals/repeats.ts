@@ -1,17 +1,16 @@
-import type { LogEntry, LogIndex } from '@latchkey/raft';
+import type { LogEntry, LogIndex, Term } from '@latchkey/raft';
 import type { ReplicaOptions } from '../replica-api.js';
-import { commandOf, withCommand } from './proposal-envelope.js';
+import { commandOf, leaderTermOf, withCommand } from './proposal-envelope.js';
 
 /** A second copy of a smaller proposal costs less than half a second at 1 Mbit/s, and they are too many to examine. */
 const MIN_EXAMINED_BYTES = 64 * 1024;
 /** A client sends its unanswered requests again all at once, so a large proposal can repeat many smaller entries. */
 const MIN_NOTED_BYTES = 1024;
 
-export const isLarge = (envelope: Uint8Array): boolean => envelope.byteLength >= MIN_EXAMINED_BYTES;
-
 /** Keeps a large command from crossing the links again when the log has it already. See `ReplicaOptions.withoutRepeats`. */
 export class Repeats {
   private readonly unapplied: { readonly index: LogIndex; readonly data: Uint8Array }[] = [];
+  private lastTerm: Term | null = null;
   private readonly commands = new WeakMap<Uint8Array, Uint8Array>();
 
   constructor(
@@ -19,9 +18,17 @@ export class Repeats {
     private readonly applier: { readonly appliedIndex: LogIndex },
   ) {}
 
+  /** Call when the whole log is replaced. */
+  restart(entries: readonly LogEntry[]): void {
+    this.unapplied.length = 0;
+    this.lastTerm = null;
+    this.appended(entries);
+  }
+
   /** Call with all entries that the log gains. They replace those from the first one's index on. */
   appended(entries: readonly LogEntry[]): void {
     const { unapplied } = this;
+    this.lastTerm = entries.at(-1)?.term ?? this.lastTerm;
     const firstIndex = entries[0]?.index ?? Infinity;
     while (unapplied.length > 0 && (unapplied.at(-1)?.index ?? 0) >= firstIndex) unapplied.pop();
     for (const entry of entries)
@@ -29,12 +36,13 @@ export class Repeats {
     this.forgetApplied();
   }
 
-  /** Returns what to send or to append for a large envelope. @param ahead the envelopes on their way to the log before it */
-  shortened(envelope: Uint8Array, ahead: readonly Uint8Array[]): Uint8Array {
+  /** Returns the envelope to send to its leader, or to append. */
+  shortened(envelope: Uint8Array): Uint8Array {
+    if (envelope.byteLength < MIN_EXAMINED_BYTES) return envelope;
     this.forgetApplied();
-    const earlier = [...this.unapplied.map(({ data }) => data), ...ahead]
-      .filter(({ byteLength }) => byteLength >= MIN_NOTED_BYTES)
-      .map((each) => this.commandOf(each));
+    // Only a log that ends in the leader's term is known to be a prefix of the leader's (Raft §5.3).
+    const isLeadersLog = this.lastTerm === leaderTermOf(envelope);
+    const earlier = isLeadersLog ? this.unapplied.map(({ data }) => this.commandOf(data)) : [];
     const shorter = this.withoutRepeats?.(this.commandOf(envelope), earlier) ?? null;
     return shorter === null ? envelope : withCommand(envelope, shorter);
   }
