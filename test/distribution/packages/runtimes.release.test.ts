@@ -21,6 +21,13 @@ const FILES = {
   'main.mjs': `import { connect } from '@latchkey/sdk';${MAIN}`,
   'main.cjs': `const { connect } = require('@latchkey/sdk');${MAIN}`,
 };
+const LONG_HOLD = `
+  import { connect } from '@latchkey/sdk';
+  const latchkey = await connect({ endpoints: [process.env.ENDPOINT] });
+  await latchkey.lock(crypto.randomUUID()).acquire();
+  await new Promise((resolve) => setTimeout(resolve, 3000));
+  console.log((await latchkey.status()).heartbeat);
+  await latchkey.close();`;
 const RUNTIMES = {
   bun: ['--no-install'],
   deno: ['run', '--allow-net', '--allow-read', '--allow-env', '--allow-sys'],
@@ -30,7 +37,7 @@ const OFFLINE = { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' };
 let project: PackageProject;
 let cluster: ServerCluster;
 beforeAll(async () => {
-  project = await PackageProject.create({ files: FILES, dependencies: {} });
+  project = await PackageProject.create({ files: { ...FILES, 'long-hold.mjs': LONG_HOLD }, dependencies: {} });
   cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
 }, INSTALL_TIMEOUT_MS);
 afterAll(async () => {
@@ -48,5 +55,13 @@ describe.each(Object.entries(RUNTIMES))('%s', (runtime, flags) => {
     await rival.config(name).set('isDone', true);
     expect(await program.ended).toMatchObject({ code: 0, stderr: '' });
     expect(await rival.lock(name).history()).toMatchObject([{ fencingToken, endReason: 'released' }]);
+  });
+
+  it('exits cleanly after its heartbeat thread has connected', { tags: [runtime] }, async () => {
+    const start = () =>
+      project.start(runtime, [...flags, 'long-hold.mjs'], { ...OFFLINE, ENDPOINT: cluster.url('n1') });
+    // The end of the thread races with that of the process.
+    for (const end of await Promise.all([start().ended, start().ended, start().ended]))
+      expect(end).toMatchObject({ code: 0, stdout: 'worker\n', stderr: '' });
   });
 });

@@ -47,7 +47,8 @@ export class HeartbeatThread {
     post({ type: 'open', target, addresses: knownAddresses() });
     const close = (): void => {
       if (!thread.#listeners.delete(clientId)) return;
-      if (thread.#listeners.size > 0) return post({ type: 'close' });
+      // Bun 1.3 crashes if a thread with an open WebSocket is terminated, so there it stays for the next client.
+      if (thread.#listeners.size > 0 || process.versions['bun'] !== undefined) return post({ type: 'close' });
       HeartbeatThread.#running = null;
       void thread.#worker.terminate();
     };
