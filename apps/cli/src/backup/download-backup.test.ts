@@ -124,7 +124,10 @@ describe('downloading a backup', () => {
   it('does not wait for ever for a node that says nothing more', async () => {
     const silent = await nodeThat(hangs);
     const short = { maxPauseMs: SHORT_PAUSE_MS };
-    await expect(download([silent], short)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+    await expect(download([silent], short)).rejects.toMatchObject({
+      code: 'UNAVAILABLE',
+      message: expect.stringContaining('(waiting for '),
+    });
     expect(readdirSync(directory)).toEqual([]);
   });
 

@@ -55,7 +55,8 @@ async function fetchFrom(
   partial: string,
 ): Promise<void> {
   const pause = new AbortController();
-  const onPause = (): void => pause.abort(new Error(`no data received for ${maxPauseMs / 1_000} s`));
+  const onPause = (): void =>
+    pause.abort(new DOMException(`no data received for ${maxPauseMs / 1_000} s`, 'TimeoutError'));
   const timer = setTimeout(onPause, maxPauseMs);
   const broken = (error: unknown): Error => {
     if (error instanceof CliError || signal.aborted) return failure(messageOf(error));
