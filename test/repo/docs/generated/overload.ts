@@ -2,7 +2,11 @@ import { MAX_PENDING_REQUESTS } from '../../../../apps/sdk/src/requests/request-
 import { MAX_CONCURRENT_BACKUPS } from '../../../../apps/server/src/backup/backups.js';
 import { MAX_STALL_MS as MAX_BACKUP_STALL_MS } from '../../../../apps/server/src/backup/send-backup.js';
 import { HANDSHAKE_TIMEOUT_MS } from '../../../../apps/server/src/tls/client-tls.js';
-import { MAX_REQUEST_MS, MAX_STALL_MS } from '../../../../apps/server/src/transport/http/limits/incomplete-requests.js';
+import {
+  BODY_BYTES_PER_SECOND,
+  MAX_REQUEST_MS,
+  MAX_STALL_MS,
+} from '../../../../apps/server/src/transport/http/limits/incomplete-requests.js';
 import { MAX_SILENCE_MS, MAX_UNREAD_BYTES } from '../../../../apps/server/src/transport/http/unread-answers.js';
 import { MAX_REQUEST_PARTS } from '../../../../apps/server/src/transport/sdk-wire/dense-frame.js';
 import { MAX_DEPTH } from '../../../../apps/server/src/transport/sdk-wire/frame-decoder.js';
@@ -53,7 +57,7 @@ export const LOAD_LIMITS: readonly Limit[] = [
   limit`Node | Concurrent backups | ${MAX_CONCURRENT_BACKUPS} | OVERLOADED`,
   limit`Node | Checkpoint readers (backups and snapshots) | ${same(MAX_OPEN_VIEWS, LMDB_VIEWS, POSTGRES_VIEWS)}, each idle for at most ${time(same(MAX_VIEW_IDLE_MS, LMDB_IDLE_MS))} | The transfer fails`,
   limit`HTTP | Time to send the headers; pause within a body | ${time(MAX_STALL_MS)} | 408, connection closed`,
-  limit`HTTP | Time to send a whole request | ${time(MAX_REQUEST_MS)} | 408, connection closed`,
+  limit`HTTP | Time to send a whole request | ${time(MAX_REQUEST_MS)}, plus 1 s per ${size(BODY_BYTES_PER_SECOND)} | 408, connection closed`,
   limit`HTTP | Pause in reading a response or backup | ${time(same(MAX_SILENCE_MS, MAX_BACKUP_STALL_MS))} | Connection closed`,
   limit`HTTP | Unread responses on one node | ${size(MAX_UNREAD_BYTES)} | Reads get OVERLOADED`,
   limit`Socket.IO | Packets in one polling request | ${MAX_POLLED_PACKETS} | Connection closed`,

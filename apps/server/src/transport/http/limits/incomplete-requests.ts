@@ -8,19 +8,24 @@ import {
 } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
+import { MAX_BODY_BYTES } from '../request-body.js';
 
 export const MAX_STALL_MS = 10_000;
 export const MAX_REQUEST_MS = 30_000;
+/** A body may take one second longer for each such part that has arrived, so one that moves at 128 kbit/s finishes. */
+export const BODY_BYTES_PER_SECOND = 16 * 1024;
 const CHECKS_PER_STALL = 20;
 /** Time for a refused client to finish sending, and to read why. */
 const LINGER_MS = 5_000;
 
 type Refusal = readonly [status: number, body: ErrorBody];
 
+const extraMsFor = (byteCount: number): number => (byteCount / BODY_BYTES_PER_SECOND) * 1_000;
+
 /** The timeout options for `createServer`. */
 export const requestTimeouts = (maxStallMs = MAX_STALL_MS): ServerOptions => ({
   headersTimeout: maxStallMs,
-  requestTimeout: MAX_REQUEST_MS,
+  requestTimeout: MAX_REQUEST_MS + extraMsFor(MAX_BODY_BYTES),
   // Node checks both only every 30 s by default.
   connectionsCheckingInterval: maxStallMs / CHECKS_PER_STALL,
 });
@@ -43,6 +48,7 @@ export class IncompleteRequests {
   constructor(
     server: Server,
     private readonly maxStallMs = MAX_STALL_MS,
+    private readonly maxRequestMs = MAX_REQUEST_MS,
   ) {
     server.on('clientError', (error, socket) => this.close(socket, this.refusalOf(error)));
   }
@@ -58,13 +64,15 @@ export class IncompleteRequests {
     this.expect(response);
     if (request.complete) return;
     if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) return;
-    let { bytesRead } = socket;
+    const [startedAtMs, bytesBefore] = [performance.now(), socket.bytesRead];
+    let bytesRead = bytesBefore;
     let idleChecks = 0;
     const timer = setInterval(() => {
       idleChecks = socket.bytesRead === bytesRead ? idleChecks + 1 : 0;
       bytesRead = socket.bytesRead;
+      const isOverdue = performance.now() - startedAtMs > this.maxRequestMs + extraMsFor(bytesRead - bytesBefore);
       if (request.complete || socket.destroyed) clearInterval(timer);
-      else if (idleChecks >= CHECKS_PER_STALL) this.close(socket, this.timeout());
+      else if (idleChecks >= CHECKS_PER_STALL || isOverdue) this.close(socket, this.timeout());
     }, this.maxStallMs / CHECKS_PER_STALL).unref();
     request.once('end', () => clearInterval(timer));
   }
@@ -80,7 +88,7 @@ export class IncompleteRequests {
   }
 
   private timeout(): Refusal {
-    const limits = `${this.maxStallMs} ms for the headers or a pause in the body, ${MAX_REQUEST_MS} ms in total`;
+    const limits = `${this.maxStallMs} ms for the headers or a pause in the body, ${this.maxRequestMs} ms in total plus 1 s per ${BODY_BYTES_PER_SECOND} bytes`;
     return [408, errorBody('UNAVAILABLE', `timed out receiving the request (limits: ${limits})`)];
   }
 
