@@ -1,10 +1,13 @@
 import dns from 'node:dns';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { connect } from '@latchkey/sdk';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { callCli } from '../../support/in-process-cli.js';
+import { scratchDirectory } from '../../support/scratch.js';
 import { slowLinkTo } from '../../support/slow-link.js';
+import { SHORT_TIMEOUT_MS } from '../../support/stalls.js';
 import { loopbackServer } from '../../support/tcp-proxy.js';
 
 let node: MemoryNode;
@@ -45,6 +48,48 @@ it('keeps its connection through an upload whose first 32 KiB take longer than a
   link.bytesPerMs = 12;
   await client.kv.put('slow-upload', new Uint8Array(40 * 1024));
   expect(reasons).toEqual([]);
+});
+
+describe('settings that take longer to load than the time-out of a request', () => {
+  const LARGE = 'x'.repeat(100_000);
+  const options = { requestTimeoutMs: SHORT_TIMEOUT_MS };
+  const bytesPerMs = LARGE.length / (1.5 * SHORT_TIMEOUT_MS);
+
+  it('reach a live object that has started from its file', async () => {
+    await using admin = await connect({ endpoints: [node.url] });
+    const lastKnownGoodFile = join(scratchDirectory(), 'settings.json');
+    await admin.config('from-file').set('small', 1);
+    (await admin.config('from-file').live('', { lastKnownGoodFile })).close();
+    await admin.config('from-file').set('large', LARGE);
+
+    const link = await slowLinkTo(port, { bytesPerMs });
+    await using client = await connect({ endpoints: [link.url], ...options });
+    const live = await client.config('from-file').live('', { lastKnownGoodFile });
+    await expect.poll(() => Object.keys(live.value).sort()).toEqual(['large', 'small']);
+  });
+
+  it('reach a live object of several layers, which reads them again after a change', async () => {
+    await using admin = await connect({ endpoints: [node.url] });
+    await admin.config('base').set('large', LARGE);
+    const link = await slowLinkTo(port, {});
+    await using client = await connect({ endpoints: [link.url], ...options });
+    const live = await client.layers(['base', 'layer']).live('');
+    link.bytesPerMs = bytesPerMs;
+    await admin.config('layer').set('small', 1);
+    await expect.poll(() => Object.keys(live.value).sort()).toEqual(['large', 'small']);
+  });
+
+  it('reach a watch whose revision has been compacted', async () => {
+    const own = await startMemoryNode();
+    onTestFinished(() => own.stop());
+    await using admin = await connect({ endpoints: [own.url] });
+    const { revision: fromRevision } = await admin.config('compacted').set('large', LARGE);
+    await admin.kv.compact((await admin.kv.put('later', 'value')).revision);
+    const link = await slowLinkTo(Number(new URL(own.url).port), { bytesPerMs });
+    await using client = await connect({ endpoints: [link.url], ...options });
+    const { value } = await client.config('compacted').watch('', { fromRevision })[Symbol.asyncIterator]().next();
+    expect(value).toMatchObject({ type: 'reset', entries: [{ key: 'large' }] });
+  });
 });
 
 it('connects after a single slow look-up', async () => {

@@ -1,6 +1,7 @@
 import type { WireEvent, WireRange } from '@latchkey/contracts';
 import { ClientClosedError, CompactedError, hasCode, UnavailableError } from '../errors/latchkey-error.js';
 import { readSnapshot } from '../kv/range-reader.js';
+import { awaitingResponses } from '../requests/background-reads.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { eventRevision } from '../watch/watch-buffer.js';
 import type { Subscription } from '../watch/subscription.js';
@@ -145,7 +146,7 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
     try {
       const events = await this.#subscription.next();
       if (events === null || parts.options.reveal !== true) return events;
-      return await untilAvailable(parts, this.#hasEnded, () => revealEvents(parts.requests, events));
+      return await untilAvailable(parts, this.#hasEnded, () => revealEvents(awaitingResponses(parts.requests), events));
     } catch (error) {
       if (error instanceof CompactedError) return this.#reset();
       // It was closed while the snapshot was read.
@@ -155,7 +156,8 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
   }
 
   async #reset(): Promise<readonly ConfigReset<Value>[] | null> {
-    const { requests, watches, keyPrefix, prefix, options } = this.parts;
+    const { watches, keyPrefix, prefix, options } = this.parts;
+    const requests = awaitingResponses(this.parts.requests);
     const { receivedThrough } = this.#subscription;
     const snapshotEpoch = watches.history.epoch;
     const snapshot = await readSnapshot(requests, this.#range).catch((error: unknown) => {

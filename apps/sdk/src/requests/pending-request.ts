@@ -23,6 +23,8 @@ export type PendingRequest = {
   /** The session under which it was first sent. Null until then, and for requests without one. */
   session: string | null;
   readonly deadlineMs: number;
+  /** See `CallOptions`. */
+  readonly awaitsResponse?: boolean | undefined;
   /** Whether it was sent on the current connection and has no response yet. */
   sent: boolean;
   /** Whether an earlier attempt may have taken effect, because it got no response, or the outcome was unknown. */
@@ -35,6 +37,14 @@ export type PendingRequest = {
   readonly resolve: (result: ClientResult) => void;
   readonly reject: (error: unknown) => void;
 };
+
+const RECHECK_MS = 250;
+
+/** When the request's deadline must be checked next. It has passed if that is not after `nowMs`. */
+export function dueMsOf(pending: PendingRequest, nowMs: number): number {
+  const isAwaited = pending.awaitsResponse === true && pending.sent && !pending.maybeDone && pending.lastError === null;
+  return isAwaited ? Math.max(pending.deadlineMs, nowMs + RECHECK_MS) : pending.deadlineMs;
+}
 
 export function isWrite(pending: PendingRequest): boolean {
   return pending.kind === 'sessionWrite' || pending.kind === 'leaseWrite';

@@ -1,4 +1,5 @@
 import type { ClientRequest } from '@latchkey/contracts';
+import { UnavailableError } from '../errors/latchkey-error.js';
 import { mayUseReserve } from './operation-traits.js';
 
 /** How far the newest request sent may be ahead of the oldest unanswered one; the node keeps 4,096 outcomes of a session. */
@@ -13,3 +14,6 @@ export function isFullFor(request: ClientRequest, unanswered: number): boolean {
   if (unanswered < MAX_PENDING_REQUESTS) return false;
   return !mayUseReserve(request) || unanswered >= MAX_PENDING_REQUESTS + RESERVED_REQUESTS;
 }
+
+export const tooManyPending = (): UnavailableError =>
+  new UnavailableError(`reached the limit of ${MAX_PENDING_REQUESTS} pending requests`, { code: 'OVERLOADED' });

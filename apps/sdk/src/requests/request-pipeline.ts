@@ -14,10 +14,10 @@ import { startStay, type Stay } from './forwarding-time.js';
 import { buildFrames } from './frame-builder.js';
 import { LargeRequests } from './large-requests.js';
 import { isOutsideWindow, needsLeader } from './operation-traits.js';
-import type { PendingRequest } from './pending-request.js';
+import { dueMsOf, type PendingRequest } from './pending-request.js';
 import { abandonmentError, byId, cancelledError, isThrottled, isWrite, refusalError } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
-import { isFullFor, MAX_ID_WINDOW, MAX_PENDING_REQUESTS } from './request-limits.js';
+import { isFullFor, MAX_ID_WINDOW, tooManyPending } from './request-limits.js';
 import type { Call, CallOptions, ExactRequest, RequestPort } from './request-port.js';
 import { requestSize } from './request-size.js';
 import { UnansweredRequests } from './unanswered-requests.js';
@@ -190,14 +190,8 @@ export class RequestPipeline implements RequestPort {
     resolve: PendingRequest['resolve'],
     reject: PendingRequest['reject'],
   ): PendingRequest | null {
-    if (this.#closed || this.#refusal !== null) {
-      reject(this.#closed ? new ClientClosedError() : this.#refusal);
-      return null;
-    }
-    if (isFullFor(request, this.#pending.size + this.#followUps.size)) {
-      reject(
-        new UnavailableError(`reached the limit of ${MAX_PENDING_REQUESTS} pending requests`, { code: 'OVERLOADED' }),
-      );
+    if (this.#closed || this.#refusal !== null || isFullFor(request, this.#pending.size + this.#followUps.size)) {
+      reject(this.#closed ? new ClientClosedError() : (this.#refusal ?? tooManyPending()));
       return null;
     }
     const deadlineMs = options.deadlineMs ?? this.parts.clock.nowMs() + this.requestTimeoutMs;
@@ -209,6 +203,7 @@ export class RequestPipeline implements RequestPort {
       refresh: options.refresh ?? null,
       session: options.session ?? null,
       deadlineMs,
+      awaitsResponse: options.awaitsResponse,
       sent: false,
       maybeDone: false,
       cancelled: false,
@@ -389,9 +384,10 @@ export class RequestPipeline implements RequestPort {
   #expire(nowMs: number): number {
     let earliestMs = Number.POSITIVE_INFINITY;
     for (const pending of this.#pending.all()) {
-      if (pending.deadlineMs <= nowMs)
+      const dueMs = dueMsOf(pending, nowMs);
+      if (dueMs <= nowMs)
         this.#fail(pending, abandonmentError(pending, 'its deadline passed', this.parts.whyUnanswered?.()));
-      else if (pending.deadlineMs < earliestMs) earliestMs = pending.deadlineMs;
+      else if (dueMs < earliestMs) earliestMs = dueMs;
     }
     // The expired requests no longer occupy the window.
     this.#scheduleFlush();

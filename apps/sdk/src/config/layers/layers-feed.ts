@@ -3,6 +3,7 @@ import type { WireRange, WireRecord } from '@latchkey/contracts';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { prefixEnd } from '../../kv/key-range.js';
 import { readSnapshots, type Snapshot, type SnapshotOptions } from '../../kv/range-reader.js';
+import { awaitingResponses } from '../../requests/background-reads.js';
 import type { Subscription } from '../../watch/subscription.js';
 import { configEntry, type ConfigEntry } from '../config-entry.js';
 import type { ConfigFeed, ConfigState, FeedParts, FeedState } from '../live/config-feed.js';
@@ -125,7 +126,8 @@ export class LayersFeed<Value = unknown> implements ConfigFeed<LayeredEntry<Valu
 
   async #readAgain(): Promise<FeedState<LayeredEntry<Value>>> {
     const historyEpoch = this.parts.watches.history.epoch;
-    const state = await readLayers<Value>(this.parts, this.namespaces, this.kind);
+    const requests = this.#read === null ? this.parts.requests : awaitingResponses(this.parts.requests);
+    const state = await readLayers<Value>({ ...this.parts, requests }, this.namespaces, this.kind);
     const identity = JSON.stringify([
       historyEpoch,
       state.settings.map(({ namespace, key, revision, value }) => [namespace, key, revision, value]),

@@ -1,5 +1,6 @@
 import type { WireRecord } from '@latchkey/contracts';
 import type { Snapshot, SnapshotOptions } from '../../kv/range-reader.js';
+import { awaitingResponses } from '../../requests/background-reads.js';
 import type { Candidate } from '../readers/reader.js';
 import { keyFilter, layersOf, LayersFeed, readLayerRecords } from '../layers/layers-feed.js';
 import {
@@ -44,10 +45,13 @@ export class LiveSource {
     };
   }
 
+  /** For the call that opens the object, whose caller relies on the time-out. */
+  firstFeed(): ConfigFeed {
+    return this.#feed(this.#feedParts);
+  }
+
   feed(): ConfigFeed {
-    return this.isMerged
-      ? new LayersFeed(this.#feedParts, this.#namespaces, 'parts')
-      : new NamespaceFeed(this.#feedParts, this.#only);
+    return this.#feed({ ...this.#feedParts, requests: awaitingResponses(this.#feedParts.requests) });
   }
 
   /** One candidate for each of this object's namespaces that the given one changes. */
@@ -81,6 +85,10 @@ export class LiveSource {
     // A state from after the last write can lack only deletions, and then has more keys.
     return (state) =>
       !isLater({ historyEpoch, revision: state.keyCount === writes.length ? lastWrite : revision }, state);
+  }
+
+  #feed(parts: FeedParts): ConfigFeed {
+    return this.isMerged ? new LayersFeed(parts, this.#namespaces, 'parts') : new NamespaceFeed(parts, this.#only);
   }
 
   #records(options?: SnapshotOptions): Promise<Snapshot> {

@@ -38,7 +38,7 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
   const startedAtMs = contact.nowMs();
   // A file that no longer passes the validator is no fallback.
   const [fallback] = saved === null ? [] : await Promise.allSettled([hooks.validate(saved)]);
-  const feed = source.feed();
+  const feed = source.firstFeed();
   const start = { source, hooks, file, feed, isClusterUp: false };
   try {
     const state = await (fallback?.status === 'fulfilled' ? readInTime(parts, feed) : feed.next());
