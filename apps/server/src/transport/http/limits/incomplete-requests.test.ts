@@ -39,30 +39,33 @@ describe('incomplete requests', () => {
     expect(await complete).toContain('200 OK');
   });
 
-  it('are given longer than the limit while their body keeps arriving fast enough', async () => {
-    const slow = createServer(requestTimeouts());
+  it('get more than the total limit only if they are followed, and their body arrives fast enough', async () => {
+    const slow = createServer(requestTimeouts(STALL_MS, STALL_MS));
     const incomplete = new IncompleteRequests(slow, undefined, STALL_MS);
-    slow.on('request', (request, response) =>
-      incomplete.follow(
-        request.resume().on('end', () => response.end()),
-        response,
-      ),
-    );
+    slow.on('request', (request, response) => {
+      request.resume().on('end', () => response.end());
+      if (request.url === '/followed') incomplete.follow(request, response);
+    });
     await once(slow.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void slow.close());
-    const upload = async (partBytes: number): Promise<string> => {
+    /** Resolves with the status of each response. The next request shows that the connection is still usable. */
+    const upload = async (path: string, partBytes: number) => {
       const socket = connect((slow.address() as AddressInfo).port, '127.0.0.1');
-      const response = text(socket);
-      socket.write(`${HEAD}Connection: close\r\nContent-Length: ${4 * partBytes}\r\n\r\n`);
-      for (let part = 0; part < 4 && socket.writable; part += 1) {
+      const responses = text(socket);
+      socket.write(`PUT ${path} HTTP/1.1\r\nHost: node\r\nContent-Length: ${8 * partBytes}\r\n\r\n`);
+      for (let part = 0; part < 8 && socket.writable; part += 1) {
         socket.write(Buffer.alloc(partBytes));
-        await setTimeout(STALL_MS);
+        await setTimeout(STALL_MS / 2);
       }
-      return response;
+      if (socket.writable) socket.write(`${HEAD}Connection: close\r\n\r\n`);
+      return (await responses).match(/(?<=HTTP\/1.1 )\d+/g);
     };
-    const [steady, trickling] = await Promise.all([upload(256 * 1024), upload(1)]);
-    expect(steady).toContain('200 OK');
-    expect(trickling).toMatch(/ 408 .*400 ms in total/s);
+    const statuses = await Promise.all([
+      upload('/followed', 256 * 1024),
+      upload('/followed', 1),
+      upload('/', 256 * 1024),
+    ]);
+    expect(statuses).toEqual([['200', '200'], ['408'], ['408']]);
   });
 
   it('get no error that could be taken for the response to an earlier request', async () => {

@@ -20,12 +20,12 @@ const LINGER_MS = 5_000;
 
 type Refusal = readonly [status: number, body: ErrorBody];
 
-const extraMsFor = (byteCount: number): number => (byteCount / BODY_BYTES_PER_SECOND) * 1_000;
+const extraMsFor = (byteCount: number): number => (Math.min(byteCount, MAX_BODY_BYTES) / BODY_BYTES_PER_SECOND) * 1_000;
 
 /** The timeout options for `createServer`. */
-export const requestTimeouts = (maxStallMs = MAX_STALL_MS): ServerOptions => ({
+export const requestTimeouts = (maxStallMs = MAX_STALL_MS, maxRequestMs = MAX_REQUEST_MS): ServerOptions => ({
   headersTimeout: maxStallMs,
-  requestTimeout: MAX_REQUEST_MS + extraMsFor(MAX_BODY_BYTES),
+  requestTimeout: maxRequestMs,
   // Node checks both only every 30 s by default.
   connectionsCheckingInterval: maxStallMs / CHECKS_PER_STALL,
 });
@@ -42,6 +42,7 @@ export function lastResponse(status: number, body: ErrorBody): string {
 /** Closes connections whose request stalls or cannot be parsed, with an error that names the cause. */
 export class IncompleteRequests {
   private readonly responses = new WeakMap<Duplex, ServerResponse>();
+  private readonly followed = new WeakMap<Duplex, IncomingMessage>();
   private readonly refused = new WeakSet<Duplex>();
 
   /** @param server made with `requestTimeouts` */
@@ -50,7 +51,11 @@ export class IncompleteRequests {
     private readonly maxStallMs = MAX_STALL_MS,
     private readonly maxRequestMs = MAX_REQUEST_MS,
   ) {
-    server.on('clientError', (error, socket) => this.close(socket, this.refusalOf(error)));
+    server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
+      // Node's limit is fixed. `follow` applies one that grows with the body.
+      if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && this.followed.get(socket)?.complete === false) return;
+      this.close(socket, this.refusalOf(error));
+    });
   }
 
   /** Call it if `follow` may come later: an error in the bytes after the request must not pass for its response. */
@@ -64,6 +69,7 @@ export class IncompleteRequests {
     this.expect(response);
     if (request.complete) return;
     if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) return;
+    this.followed.set(socket, request);
     const [startedAtMs, bytesBefore] = [performance.now(), socket.bytesRead];
     let bytesRead = bytesBefore;
     let idleChecks = 0;
