@@ -88,6 +88,7 @@ export class ClientCore {
       sessionNeeded,
       sessionRefused: (session) => this.sessions.refused(session),
       whyUnanswered,
+      isLinkBusy: () => this.#probe.isLinkBusy,
       isWithLeader: () => this.#connection.isWithLeader,
       isAboutToMove: () => this.#connection.isAboutToMove(),
       nodeUseless: (reason) => this.#connection.failOver(reason),

@@ -79,6 +79,22 @@ describe('settings that take longer to load than the time-out of a request', () 
     await expect.poll(() => Object.keys(live.value).sort()).toEqual(['large', 'small']);
   });
 
+  it('do not keep an aborted watch running beyond that time-out', async () => {
+    await using admin = await connect({ endpoints: [node.url] });
+    await admin.config('aborted').set('large', LARGE);
+    const link = await slowLinkTo(port, {});
+    await using client = await connect({ endpoints: [link.url], ...options });
+    const stop = new AbortController();
+    const watch = client.layers(['aborted', 'above']).watch('', { signal: stop.signal });
+    await watch.opened;
+    link.bytesPerMs = bytesPerMs / 2;
+    const next = watch.next();
+    await admin.config('above').set('small', 1);
+    setTimeout(() => stop.abort(), SHORT_TIMEOUT_MS / 2);
+    // The change would be reported if the read ran to its end.
+    expect(await next).toMatchObject({ done: true });
+  });
+
   it('reach a watch whose revision has been compacted', async () => {
     const own = await startMemoryNode();
     onTestFinished(() => own.stop());

@@ -130,6 +130,10 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
 
   readonly #hasEnded = (): boolean => this.#isStopped || this.parts.options.signal?.aborted === true;
 
+  #reads(): RequestPort {
+    return awaitingResponses(this.parts.requests, () => !this.#hasEnded());
+  }
+
   #subscribe(fromRevision?: number): Subscription {
     const { watches, options } = this.parts;
     return watches.subscribe({
@@ -146,7 +150,7 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
     try {
       const events = await this.#subscription.next();
       if (events === null || parts.options.reveal !== true) return events;
-      return await untilAvailable(parts, this.#hasEnded, () => revealEvents(awaitingResponses(parts.requests), events));
+      return await untilAvailable(parts, this.#hasEnded, () => revealEvents(this.#reads(), events));
     } catch (error) {
       if (error instanceof CompactedError) return this.#reset();
       // It was closed while the snapshot was read.
@@ -157,7 +161,7 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
 
   async #reset(): Promise<readonly ConfigReset<Value>[] | null> {
     const { watches, keyPrefix, prefix, options } = this.parts;
-    const requests = awaitingResponses(this.parts.requests);
+    const requests = this.#reads();
     const { receivedThrough } = this.#subscription;
     const snapshotEpoch = watches.history.epoch;
     const snapshot = await readSnapshot(requests, this.#range).catch((error: unknown) => {

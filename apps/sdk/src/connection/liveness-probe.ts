@@ -57,12 +57,18 @@ export class LivenessProbe {
   #isResponseOwed = false;
   #receivedBytes = 0;
   #transferChecks = 0;
+  #busyChecks = 0;
 
   constructor(private readonly parts: LivenessProbeParts) {}
 
   /** Whether a message has been crossing the link for a while, in either direction, and still makes progress. */
   get isTransferring(): boolean {
     return this.#transferChecks >= SLOW_TRANSFER_CHECKS && !this.#isLate;
+  }
+
+  /** As `isTransferring`, and for as long afterwards as it takes to notice that the next message is slow too. */
+  get isLinkBusy(): boolean {
+    return this.isTransferring || this.#busyChecks > 0;
   }
 
   start(): void {
@@ -107,6 +113,7 @@ export class LivenessProbe {
       this.#alive();
     }
     this.#receivedBytes = receivedBytes;
+    this.#busyChecks = this.isTransferring ? 2 * SLOW_TRANSFER_CHECKS : Math.max(0, this.#busyChecks - 1);
     this.#silentMs += CHECK_INTERVAL_MS;
     if (this.#isAsked) return this.#awaitResponse();
     const traffic = this.#isResponseOwed ? 'requests' : this.parts.traffic();

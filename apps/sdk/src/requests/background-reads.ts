@@ -5,12 +5,12 @@ import type { CallOptions, ExactRequest, RequestPort } from './request-port.js';
  * A port for reads that the client repeats by itself until they succeed. On a narrow link, each repeat would wait behind
  * the response to the last one, and time out as well.
  */
-export function awaitingResponses(requests: RequestPort): RequestPort {
+export function awaitingResponses(requests: RequestPort, isWanted: () => boolean = () => true): RequestPort {
   return {
     requestTimeoutMs: requests.requestTimeoutMs,
     call: <Request extends ClientRequest>(request: ExactRequest<Request>, options?: CallOptions) =>
-      requests.call<Request>(request, { ...options, awaitsResponse: true }),
+      requests.call<Request>(request, { awaitsResponse: isWanted, ...options }),
     submit: <Request extends ClientRequest>(request: ExactRequest<Request>, options?: CallOptions) =>
-      requests.submit<Request>(request, { ...options, awaitsResponse: true }),
+      requests.submit<Request>(request, { awaitsResponse: isWanted, ...options }),
   };
 }

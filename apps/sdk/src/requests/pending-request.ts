@@ -24,7 +24,7 @@ export type PendingRequest = {
   session: string | null;
   readonly deadlineMs: number;
   /** See `CallOptions`. */
-  readonly awaitsResponse?: boolean | undefined;
+  readonly awaitsResponse?: (() => boolean) | undefined;
   /** Whether it was sent on the current connection and has no response yet. */
   sent: boolean;
   /** Whether an earlier attempt may have taken effect, because it got no response, or the outcome was unknown. */
@@ -41,8 +41,8 @@ export type PendingRequest = {
 const RECHECK_MS = 250;
 
 /** When the request's deadline must be checked next. It has passed if that is not after `nowMs`. */
-export function dueMsOf(pending: PendingRequest, nowMs: number): number {
-  const isAwaited = pending.awaitsResponse === true && pending.sent && !pending.maybeDone && pending.lastError === null;
+export function dueMsOf(pending: PendingRequest, nowMs: number, isLinkBusy: boolean): number {
+  const isAwaited = isLinkBusy && pending.sent && pending.awaitsResponse?.() === true;
   return isAwaited ? Math.max(pending.deadlineMs, nowMs + RECHECK_MS) : pending.deadlineMs;
 }
 

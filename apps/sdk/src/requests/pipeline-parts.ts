@@ -13,6 +13,8 @@ export type PipelineParts = {
   readonly sessionRefused: (session: string) => void;
   /** Why no node has responded, for the error of a request that times out. */
   readonly whyUnanswered?: () => string;
+  /** Whether a large message is crossing the link, or just was. */
+  readonly isLinkBusy?: () => boolean;
   /** Whether the connected node has announced that it leads. */
   readonly isWithLeader?: () => boolean;
   /** Looks for the leader, and returns whether the client expects to move there in a moment. */

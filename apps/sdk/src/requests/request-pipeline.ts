@@ -384,7 +384,7 @@ export class RequestPipeline implements RequestPort {
   #expire(nowMs: number): number {
     let earliestMs = Number.POSITIVE_INFINITY;
     for (const pending of this.#pending.all()) {
-      const dueMs = dueMsOf(pending, nowMs);
+      const dueMs = dueMsOf(pending, nowMs, this.parts.isLinkBusy?.() === true);
       if (dueMs <= nowMs)
         this.#fail(pending, abandonmentError(pending, 'its deadline passed', this.parts.whyUnanswered?.()));
       else if (dueMs < earliestMs) earliestMs = dueMs;

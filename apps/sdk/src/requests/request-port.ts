@@ -9,8 +9,8 @@ export type ExactRequest<Request extends ClientRequest> = Request &
 export type CallOptions = {
   /** The deadline, on the client's clock. Default: now plus the client's request timeout. `Infinity` means none. */
   readonly deadlineMs?: number;
-  /** The deadline does not end the first attempt while its connection lasts. A node responds to every read in time, or refuses it. */
-  readonly awaitsResponse?: boolean;
+  /** While this returns true, the deadline waits for a large message that is crossing the link. */
+  readonly awaitsResponse?: () => boolean;
   /** The session whose lease a `leaseWrite` operation names. */
   readonly session?: string;
   /**

@@ -126,7 +126,8 @@ export class LayersFeed<Value = unknown> implements ConfigFeed<LayeredEntry<Valu
 
   async #readAgain(): Promise<FeedState<LayeredEntry<Value>>> {
     const historyEpoch = this.parts.watches.history.epoch;
-    const requests = this.#read === null ? this.parts.requests : awaitingResponses(this.parts.requests);
+    const requests =
+      this.#read === null ? this.parts.requests : awaitingResponses(this.parts.requests, () => !this.#isStopped);
     const state = await readLayers<Value>({ ...this.parts, requests }, this.namespaces, this.kind);
     const identity = JSON.stringify([
       historyEpoch,
