@@ -18,6 +18,7 @@ export class HeartbeatThread {
   readonly #worker: Worker;
   readonly #listeners = new Map<number, ThreadListener>();
   #lastClientId = 0;
+  #sharedHostCount = 0;
 
   private constructor(script: URL | string) {
     // Without the application's flags (--inspect, --import of a loader): it needs none of them.
@@ -28,7 +29,7 @@ export class HeartbeatThread {
       workerData: warningOutput('LATCHKEY_STALLED'),
     });
     this.#worker.on('message', (message: FromHeartbeatWorker) => {
-      if (message === 'ping') this.#worker.postMessage('pong' satisfies ToHeartbeatWorker);
+      if (message === 'ping') this.#pinged();
       else this.#listeners.get(message.clientId)?.gone(message.goneLeaseId, message.reason);
     });
     this.#worker.on('error', (error) => this.#fail(error));
@@ -53,6 +54,15 @@ export class HeartbeatThread {
       void thread.#worker.terminate();
     };
     return { post, close };
+  }
+
+  #pinged(): void {
+    this.#worker.postMessage('pong' satisfies ToHeartbeatWorker);
+    // The name servers may have failed between this thread's look-ups and those of the other.
+    const addresses = knownAddresses();
+    if (addresses.size === this.#sharedHostCount) return;
+    this.#sharedHostCount = addresses.size;
+    this.#worker.postMessage({ type: 'addresses', addresses } satisfies ToHeartbeatWorker);
   }
 
   #fail(cause: unknown): void {

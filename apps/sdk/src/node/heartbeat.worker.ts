@@ -31,7 +31,10 @@ export type HeartbeatCommand =
   | { readonly type: 'drop'; readonly leaseId: string }
   | { readonly type: 'close' };
 
-export type ToHeartbeatWorker = (HeartbeatCommand & { readonly clientId: number }) | 'pong';
+export type ToHeartbeatWorker =
+  | (HeartbeatCommand & { readonly clientId: number })
+  | { readonly type: 'addresses'; readonly addresses: KnownAddresses }
+  | 'pong';
 
 export type FromHeartbeatWorker =
   | { readonly clientId: number; readonly goneLeaseId: string; readonly reason: string | undefined }
@@ -114,10 +117,9 @@ function handle(message: ToHeartbeatWorker): void {
     }
     return;
   }
-  if (message.type === 'open') {
-    adoptAddresses(message.addresses);
-    return open(message.clientId, message.target);
-  }
+  if ('addresses' in message) adoptAddresses(message.addresses);
+  if (message.type === 'addresses') return;
+  if (message.type === 'open') return open(message.clientId, message.target);
   const client = clients.get(message.clientId);
   if (client === undefined) return;
   switch (message.type) {
