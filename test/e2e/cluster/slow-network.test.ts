@@ -108,6 +108,38 @@ describe('settings that take longer to load than the time-out of a request', () 
   });
 });
 
+it('starts partitions whose checkpoints take longer to load than the time-out of a request', async () => {
+  const count = 12;
+  const saved = 'x'.repeat(20_000);
+  const untilAborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener('abort', resolve));
+  {
+    await using first = await connect({ endpoints: [node.url] });
+    let savedCount = 0;
+    await first.partitions('slow', { count }).join(async ({ save, signal }) => {
+      await Promise.all([untilAborted(signal), save(saved).then(() => (savedCount += 1))]);
+    });
+    await expect.poll(() => savedCount).toBe(count);
+  }
+  const link = await slowLinkTo(port, { bytesPerMs: (count * saved.length) / (2 * SHORT_TIMEOUT_MS) });
+  await using second = await connect({ endpoints: [link.url], requestTimeoutMs: SHORT_TIMEOUT_MS });
+  const checkpoints: unknown[] = [];
+  await second.partitions('slow', { count }).join(async ({ checkpoint, signal }) => {
+    checkpoints.push(checkpoint);
+    await untilAborted(signal);
+  });
+  await expect.poll(() => checkpoints.filter((each) => each === saved).length).toBe(count);
+});
+
+it('observes a leader whose value takes longer to load than the time-out of a request', async () => {
+  const value = 'x'.repeat(100_000);
+  await using candidate = await connect({ endpoints: [node.url] });
+  await candidate.election('slow').campaign(value);
+  const link = await slowLinkTo(port, { bytesPerMs: value.length / (1.5 * SHORT_TIMEOUT_MS) });
+  await using client = await connect({ endpoints: [link.url], requestTimeoutMs: SHORT_TIMEOUT_MS });
+  await using leaders = client.election('slow').observe();
+  expect((await leaders.next()).value?.value).toBe(value);
+});
+
 it('connects after a single slow look-up', async () => {
   const hosts = slowResolver(1_500);
   await using _client = await connect({ endpoints: [`http://sdk.test:${port}`] });

@@ -1,6 +1,7 @@
 import type { InstanceInfo, WireEvent, WireRecord } from '@latchkey/contracts';
 import { ClientClosedError, CompactedError, UnavailableError } from '../errors/latchkey-error.js';
 import { readSnapshot } from '../kv/range-reader.js';
+import { awaitingResponses } from '../requests/background-reads.js';
 import { fromJsonBytes } from '../kv/text-codec.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { byRevision } from '../watch/by-revision.js';
@@ -88,8 +89,9 @@ export function observeElection<Value>(parts: {
   let subscription: Subscription | null = null;
   let stopped = signal?.aborted === true;
 
+  const reads = awaitingResponses(requests, () => !stopped && signal?.aborted !== true);
   const start = async (): Promise<void> => {
-    const { revision, records } = await readSnapshot(requests, range);
+    const { revision, records } = await readSnapshot(reads, range);
     view.reset(records);
     const options = { range, fromRevision: revision + 1, ...(signal === undefined ? {} : { signal }) };
     if (!stopped) subscription = watches.subscribe(options);

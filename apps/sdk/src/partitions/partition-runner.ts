@@ -26,6 +26,8 @@ import {
 import type { GroupScope } from './group-scope.js';
 import type { PartitionContext, PartitionHandler } from './partition-context.js';
 
+/** For the reads before a handler starts. On a narrow link, a repeat would wait behind the checkpoints of all partitions. */
+const NO_DEADLINE = { deadlineMs: Number.POSITIVE_INFINITY };
 /** A partition is passed on this long before its next call is due, so that another member can make that call. */
 const PASS_ON_LEAD_MS = 2_000;
 /** How often an owner checks whether the coordinator has shortened a delay. */
@@ -120,8 +122,8 @@ export class PartitionRunner {
     const { clock } = core.platform;
     const { signal } = hold;
     const read = async (): Promise<Uint8Array | undefined> =>
-      (await core.requests.call({ op: 'get', key: keys.checkpointOf(this.name) })).record?.value;
-    const failures = core.requests.call({ op: 'get', key: keys.failuresOf(this.name) });
+      (await core.requests.call({ op: 'get', key: keys.checkpointOf(this.name) }, NO_DEADLINE)).record?.value;
+    const failures = core.requests.call({ op: 'get', key: keys.failuresOf(this.name) }, NO_DEADLINE);
     const found = await untilAborted(Promise.all([read(), failures, this.#delayIfSuspect(hold)]), signal);
     let checkpoint = found?.[0];
     this.streak = failureIn(found?.[1].record) ?? NO_FAILURES;
@@ -191,7 +193,8 @@ export class PartitionRunner {
   async #delayIfSuspect(hold: Hold): Promise<void> {
     const { core, keys, log, crashRecords } = this.scope;
     const key = keys.crashesOf(this.name);
-    const read = async (): Promise<CrashRecord | null> => jsonOf((await core.requests.call({ op: 'get', key })).record);
+    const read = async (): Promise<CrashRecord | null> =>
+      jsonOf((await core.requests.call({ op: 'get', key }, NO_DEADLINE)).record);
     let crashes = await read();
     this.#isSuspect = crashes !== null;
     if (crashes === null || hold.signal.aborted) return;
