@@ -95,18 +95,23 @@ export function createDriverParts<Outcome>(
       successorWaitMs: electionTimeoutMs,
     }),
     snapshots: new SnapshotTransfers({ ...options, applier }, transport),
-    roster: new PeerRoster({
-      nodeId,
-      configured: options.configuredPeers,
-      addresses: options.configuredAddresses ?? new Map(),
-      transport: options.transport,
-      sender: transport,
-      clock: options.clock,
-      askIntervalMs: electionTimeoutMs,
-      keepOthersMs: OTHER_PEER_ELECTION_TIMEOUTS * electionTimeoutMs,
-    }),
+    roster: createRoster(options, transport),
     stateHashes: createStateHashes(options, applier, transport),
   };
+}
+
+function createRoster<Outcome>(options: ReplicaOptions<Outcome>, calls: DriverCalls): PeerRoster {
+  const { nodeId, electionTimeoutMs } = options.raft;
+  return new PeerRoster({
+    nodeId,
+    configured: options.configuredPeers,
+    addresses: options.configuredAddresses ?? new Map(),
+    transport: options.transport,
+    sender: calls,
+    clock: options.clock,
+    askIntervalMs: electionTimeoutMs,
+    keepOthersMs: OTHER_PEER_ELECTION_TIMEOUTS * electionTimeoutMs,
+  });
 }
 
 function createStateHashes<Outcome>(
