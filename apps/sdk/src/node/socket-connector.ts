@@ -96,7 +96,7 @@ class ClientWebSocket extends NodeWebSocket {
   }
 
   /**
-   * A ping can wait behind a large response until both ends time out. So when one is nearly due, any bytes count as that
+   * A ping can wait behind a large response until both ends time out. So after half an interval, any bytes count as that
    * ping. The node takes the pong although it has not asked, and starts its interval again.
    */
   takeBytesForPings(pingIntervalMs: number): void {

@@ -2,7 +2,7 @@ import type { LogEntry, LogIndex, Term } from '@latchkey/raft';
 import type { ReplicaOptions } from '../replica-api.js';
 import { commandOf, leaderTermOf, withCommand } from './proposal-envelope.js';
 
-/** A second copy of a smaller proposal costs less than half a second at 1 Mbit/s, and they are too many to examine. */
+/** A second copy of a smaller proposal costs up to about half a second at 1 Mbit/s, and they are too many to examine. */
 const MIN_EXAMINED_BYTES = 64 * 1024;
 /** A client sends its unanswered requests again all at once, so a large proposal can repeat many smaller entries. */
 const MIN_NOTED_BYTES = 1024;
