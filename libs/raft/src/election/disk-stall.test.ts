@@ -48,7 +48,10 @@ describe('a leader whose own write does not end (FAILURE-MODES 30)', () => {
     expect(node.nextDeadlineMs).toBeLessThanOrEqual(node.nowMs + 1);
     passTime(node, 1);
     expect(node.status).toMatchObject({ role: 'follower', isDiskStalled: true });
-    expect(node.outcomes.at(-1)).toEqual({ type: 'roleChanged', role: 'follower', term: 1, leaderId: null });
+    expect(node.outcomes.slice(-2)).toEqual([
+      { type: 'roleChanged', role: 'follower', term: 1, leaderId: null },
+      { type: 'steppedDown', awaited: 'store' },
+    ]);
   });
 
   it('is asked to look at that very moment, also when nothing else is due then', () => {

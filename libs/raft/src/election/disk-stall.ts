@@ -63,5 +63,6 @@ export function diskStallDeadlineMs(state: RaftState): number {
 export function stepDownIfDiskStalled(state: RaftState): void {
   if (state.nowMs < diskStallDeadlineMs(state)) return;
   state.nextStallStepDownMs = state.nowMs + ELECTION_TIMEOUTS_BETWEEN_STALLS * state.config.electionTimeoutMs;
+  state.output.add({ type: 'steppedDown', awaited: 'store' });
   becomeFollower(state, null);
 }

@@ -20,5 +20,7 @@ export function checkQuorum(state: RaftState, leader: LeaderState): void {
   });
   // The deadline is recomputed only when it expires, not on every response.
   leader.quorumCheckDueMs = heardAtMs + state.config.electionTimeoutMs;
-  if (leader.quorumCheckDueMs <= state.nowMs) becomeFollower(state, null);
+  if (leader.quorumCheckDueMs > state.nowMs) return;
+  state.output.add({ type: 'steppedDown', awaited: 'majority' });
+  becomeFollower(state, null);
 }

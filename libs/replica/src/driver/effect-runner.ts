@@ -6,6 +6,11 @@ import type { ReplicaObserver } from '../ports/observer.js';
 import type { RaftRun } from '../persistence/raft-run.js';
 import type { StateCheckpoints } from './state-checkpoints.js';
 
+const STEP_DOWN_MESSAGES = {
+  majority: 'stepping down: no majority has responded; check the peers and the network to them',
+  store: 'stepping down: a write to the store has not finished; check the disk or database and the network to it',
+};
+
 /** The components that the core's effects act on. */
 export type EffectScope<Outcome> = {
   readonly parts: DriverParts<Outcome>;
@@ -71,6 +76,8 @@ export function runEffect<Outcome>(scope: EffectScope<Outcome>, effect: Effect):
       parts.own.handoverFailed();
       parts.transfers.failed(effect.reason);
       return scope.schedule();
+    case 'steppedDown':
+      return scope.observer.warning?.(STEP_DOWN_MESSAGES[effect.awaited], { awaited: effect.awaited });
     case 'removed':
       return scope.onRemoved();
     default:
