@@ -79,6 +79,14 @@ export const SLOW_NETWORK_MUTANTS = [
     tests: fullLinks('a steady transfer'),
   },
   {
+    id: 'leader-ignores-uploads',
+    breaks: "an upload that fills the leader's link deposes it",
+    file: 'libs/raft/src/election/peer-connection.ts',
+    find: 'progress.heardAtMs - forMs',
+    replace: 'Infinity',
+    tests: ['libs/raft/src/election/patience.test.ts'],
+  },
+  {
     id: 'follower-has-no-patience',
     breaks: 'a stall of a large entry starts an election',
     file: 'libs/raft/src/election/peer-connection.ts',

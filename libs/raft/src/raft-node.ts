@@ -11,7 +11,7 @@ import { assertNever } from './invariant.js';
 import { expireTransfer, handleTransferLeadership, retargetTransfer } from './election/leadership-transfer.js';
 import { handleChangeMembership, settleMembership } from './membership/membership-change.js';
 import { handleMessage } from './message-dispatch.js';
-import { handlePeerDown, handlePeerTransferring, handlePeerUp } from './election/peer-connection.js';
+import { handlePeerDown, handlePeerTransferring, handlePeerUp, handleSlowInflow } from './election/peer-connection.js';
 import { handlePropose } from './replication/proposals.js';
 import { isVoter, otherVoters } from './membership/quorum.js';
 import { checkQuorum } from './election/quorum-check.js';
@@ -134,6 +134,8 @@ export class RaftNode {
         return handlePeerUp(state, input.peer);
       case 'peerTransferring':
         return handlePeerTransferring(state, input.peer, input.isOutgoing === true);
+      case 'slowInflow':
+        return handleSlowInflow(state, input.forMs);
       case 'checkpointed':
         return handleCheckpointed(state, input);
       case 'trimLog':

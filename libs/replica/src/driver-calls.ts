@@ -13,7 +13,8 @@ export type RequestedInput = Extract<
       | 'changeMembership'
       | 'transferLeadership'
       | 'trimLog'
-      | 'peerTransferring';
+      | 'peerTransferring'
+      | 'slowInflow';
   }
 >;
 

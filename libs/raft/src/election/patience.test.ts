@@ -116,4 +116,21 @@ describe("a leader's patience", () => {
     node.receive(N2, appendAccepted(1, 1));
     expect(timeoutsToStepDown(node)).toBe(1);
   });
+
+  it.each([
+    [2, T / 8],
+    [5, 100 * T],
+  ])('is %i election timeouts from the last response if an upload has been arriving for %i ms', (timeouts, forMs) => {
+    const node = leaderAfter([]);
+    wait(node, T / 2);
+    node.step({ type: 'slowInflow', forMs });
+    expect(timeoutsToStepDown(node)).toBe(timeouts - 0.5);
+  });
+
+  it('does not count an upload that came before the last response', () => {
+    const node = leaderAfter([]);
+    node.step({ type: 'slowInflow', forMs: T });
+    for (const peer of [N2, N3]) node.receive(peer, appendAccepted(1, 1));
+    expect(timeoutsToStepDown(node)).toBe(1);
+  });
 });

@@ -1,6 +1,7 @@
 // The rule for every wait on the database: a limit counts silence, so what makes progress finishes. Like
 // pg-internals.ts, this relies on undocumented parts of node-postgres, and its test fails if they change.
 import type { Socket } from 'node:net';
+import { Inflow } from '@latchkey/scheduler';
 import { Client, type ClientConfig } from 'pg';
 import { addressesOf, connectToAny } from './open-socket.js';
 import { connectionOf, type SilenceLimit } from './pg-internals.js';
@@ -13,6 +14,8 @@ export const CONNECT_TIMEOUT_MS = 10_000;
 export const ANSWER_TIMEOUT_MS = 20_000;
 /** The kernel hides the progress of an upload, so a statement gets the time that its bytes take at 256 kbit/s. */
 const MIN_SENT_BYTES_PER_MS = 32;
+/** Postgres sends a smaller response in one piece. */
+const LARGE_RESPONSE_BYTES = 8 * 1024;
 const KEEPALIVE_DELAY_MS = 30_000;
 
 export type LinkConfig = ClientConfig & { readonly Client?: typeof Client };
@@ -107,7 +110,18 @@ export class DatabaseLink {
 
   private beginLogin(client: Client): void {
     this.enter('login');
-    connectionOf(client).stream.on('data', () => this.timer?.refresh());
+    const connection = connectionOf(client);
+    const inflow = new Inflow();
+    let responseStart = this.receivedBytes;
+    connection.on('readyForQuery', () => {
+      responseStart = this.receivedBytes;
+      inflow.ends();
+    });
+    // Runs after the library's listener, which has emitted whatever these bytes complete.
+    connection.stream.on('data', () => {
+      this.timer?.refresh();
+      if (this.receivedBytes - responseStart > LARGE_RESPONSE_BYTES) inflow.continues();
+    });
   }
 
   private enter(step: Step): void {

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { ErrorBody } from '@latchkey/contracts';
 import { WireError } from '@latchkey/node-service';
+import { Inflow } from '@latchkey/scheduler';
 import { SMALL_UPLOAD_BYTES } from './upload-limit.js';
 import type { Reservation, UploadPool } from './upload-pool.js';
 
@@ -37,7 +38,8 @@ export class BodyUpload {
       request.off('data', count).once('end', () => reservation.arrived());
       request.once('close', () => void (request.readableEnded || reservation.release()));
     };
-    request.on('data', count);
+    const inflow = new Inflow();
+    request.on('data', count).on('data', () => inflow.continues());
   }
 
   /** Reserves room for a small body that has arrived, and is large when decompressed. @throws WireError */

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Server, Socket } from 'socket.io';
 import type { ConnectionSlot } from '@latchkey/node-service';
+import { Inflow } from '@latchkey/scheduler';
 import { onWebSocket, partialMessageOf, pauseInput, postponePingTimeout } from '../engine-io-internals.js';
 import { Inbox } from '../sdk-wire/inbox.js';
 import { SMALL_UPLOAD_BYTES, type UploadLimit } from './upload-limit.js';
@@ -21,6 +22,7 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
   onWebSocket(engine, (webSocket, request, connectionOf) => {
     const { socket } = request;
     const sender = { socket, pause: () => pauseInput(webSocket), refuse: () => webSocket.terminate() };
+    const inflow = new Inflow();
     let reservation: Reservation | null = null;
     let pongs: NodeJS.Timeout | undefined;
     const pong = (): void => {
@@ -28,9 +30,10 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
     };
     // Both listeners come after those of the libraries, which have taken the chunk or the message by then.
     socket.on('data', () => {
-      if (reservation !== null) return;
+      if (reservation !== null) return inflow.continues();
       const { receivedBytes, totalBytes = engine.opts.maxHttpBufferSize ?? 0 } = partialMessageOf(webSocket);
       if (receivedBytes === 0 || totalBytes <= SMALL_UPLOAD_BYTES || socket.destroyed) return;
+      inflow.continues();
       // On a narrow link, the first part alone can take too long.
       pong();
       if (receivedBytes <= SMALL_UPLOAD_BYTES) return;
@@ -46,6 +49,7 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
       }, PONG_INTERVAL_MS).unref();
     });
     webSocket.on('message', () => {
+      inflow.ends();
       if (reservation === null) return;
       const complete = reservation;
       reservation = null;
