@@ -34,5 +34,6 @@ it.each([
     if (nowMs <= transferMs) pending.transferring(nowMs);
     if (nowMs >= pending.nextDeadlineMs()) pending.expire(nowMs);
   }
-  expect(failures).toEqual([[expect.objectContaining({ code: 'OUTCOME_UNKNOWN' }), endMs]]);
+  const message = expect.stringMatching(transferMs > endMs ? /crossing between nodes$/ : /within 10000 ms$/);
+  expect(failures).toEqual([[expect.objectContaining({ code: 'OUTCOME_UNKNOWN', message }), endMs]]);
 });

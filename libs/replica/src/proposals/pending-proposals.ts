@@ -2,6 +2,8 @@ import type { LogIndex, NodeId, Term } from '@latchkey/raft';
 import { SLOWEST_PROPOSAL_BYTES_PER_MS } from '../limits.js';
 import { ReplicaError } from '../replica-error.js';
 
+const RECENT_TRANSFER_MS = 1_000;
+
 /**
  * The leader and term that a proposal was sent to. That copy cannot be appended by another leader or in another term.
  */
@@ -146,8 +148,13 @@ export class PendingProposals<Outcome> {
       if (deadlineMs > nowMs) this.deadlineBoundMs = Math.min(this.deadlineBoundMs, deadlineMs);
       else if (proposal.route === null) this.reject(proposal, noLeader());
       else if (proposal.unknownAfterMs <= nowMs) this.reject(proposal, outcomeUnknown('the leader changed'));
-      else this.reject(proposal, outcomeUnknown(`no outcome within ${this.timeoutMs} ms`));
+      else this.reject(proposal, outcomeUnknown(this.timeoutCause(nowMs)));
     }
+  }
+
+  private timeoutCause(nowMs: number): string {
+    const isCrossing = nowMs - this.transferredAtMs < RECENT_TRANSFER_MS;
+    return `no outcome within ${this.timeoutMs} ms${isCrossing ? '; a large message is still crossing between nodes' : ''}`;
   }
 
   /** A large proposal is not timed while it may be crossing a link. Its caller would only send it again. */
