@@ -6,28 +6,46 @@ import { loopbackServer } from './tcp-proxy.js';
 const PACKET_BYTES = 4_096;
 
 /** For each direction of each connection. A test may change them at any time. */
-type Limits = { delayMs: number; bytesPerMs: number; connectMs: number };
+type Limits = {
+  delayMs: number;
+  bytesPerMs: number;
+  connectMs: number;
+  /** How long a packet waits at most behind those of other connections, as in the full queue of a router. */
+  queueMs: number;
+};
+/** What the connections share in one direction. */
+type Direction = { sentBytes: number; busyUntilMs: number };
 export type SlowLink = Limits & {
   readonly url: string;
   connectionCount: number;
   /** For each connection, how often the server has responded to new bytes of the client. */
   readonly roundTrips: number[];
+  readonly up: Direction;
+  readonly down: Direction;
+  /** Ends the open connections. */
+  cut(): void;
 };
 
 /** A proxy on loopback that delays and throttles, and loses nothing. It closes with the test. */
 export async function slowLinkTo(port: number, limits: Partial<Limits>): Promise<SlowLink> {
   const server = await loopbackServer();
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const sockets: Socket[] = [];
   const link: SlowLink = {
     delayMs: 0,
     bytesPerMs: Infinity,
     connectMs: 0,
+    queueMs: 0,
     ...limits,
     url,
     connectionCount: 0,
     roundTrips: [],
+    up: { sentBytes: 0, busyUntilMs: 0 },
+    down: { sentBytes: 0, busyUntilMs: 0 },
+    cut: () => {
+      for (const socket of sockets) socket.destroy();
+    },
   };
-  const sockets: Socket[] = [];
   const join = (client: Socket): void => {
     if (client.destroyed) return;
     const target = connect(port, '127.0.0.1').on('error', () => undefined);
@@ -38,8 +56,8 @@ export async function slowLinkTo(port: number, limits: Partial<Limits>): Promise
       if (target.bytesWritten > answeredBytes) link.roundTrips[index] = (link.roundTrips[index] ?? 0) + 1;
       answeredBytes = target.bytesWritten;
     });
-    forward(client, target, link);
-    forward(target, client, link);
+    forward(client, target, link, link.up);
+    forward(target, client, link, link.down);
   };
   server.on('connection', (client) => {
     link.connectionCount += 1;
@@ -47,17 +65,21 @@ export async function slowLinkTo(port: number, limits: Partial<Limits>): Promise
     setTimeout(() => join(client), link.connectMs).unref();
   });
   onTestFinished(() => {
-    for (const socket of sockets) socket.destroy();
+    link.cut();
     server.close();
   });
   return link;
 }
 
-function forward(from: Socket, to: Socket, link: Limits): void {
+function forward(from: Socket, to: Socket, link: Limits, shared: Direction): void {
   let freeAtMs = 0;
   let earlier: Promise<unknown> = Promise.resolve();
   const after = (byteCount: number, act: () => unknown): void => {
-    freeAtMs = Math.max(freeAtMs, performance.now()) + byteCount / link.bytesPerMs;
+    const nowMs = performance.now();
+    const turnAtMs = Math.min(shared.busyUntilMs, nowMs + link.queueMs);
+    freeAtMs = Math.max(freeAtMs, nowMs, turnAtMs) + byteCount / link.bytesPerMs;
+    shared.busyUntilMs = Math.max(shared.busyUntilMs, freeAtMs);
+    shared.sentBytes += byteCount;
     const waitMs = Math.max(0, freeAtMs + link.delayMs - performance.now());
     earlier = Promise.all([earlier, delay(waitMs, null, { ref: false })]).then(act);
   };

@@ -91,6 +91,7 @@ export class ClientCore {
       isLinkBusy: () => this.#probe.isLinkBusy,
       isWithLeader: () => this.#connection.isWithLeader,
       isAboutToMove: () => this.#connection.isAboutToMove(),
+      isHeartbeatConnecting: () => this.heartbeatStarter.isConnecting,
       nodeUseless: (reason) => this.#connection.failOver(reason),
     });
     this.watches = new WatchHub(this.requests, clock, (reason) => this.#historyChanged(reason));

@@ -36,7 +36,8 @@ export function startStay(clock: Clock, pending: Pending, requestTimeoutMs: numb
   };
 }
 
-function isUrgent({ deadlineMs, request }: PendingRequest, nowMs: number): boolean {
+/** Whether the request has no time to spare. */
+export function isUrgent({ deadlineMs, request }: PendingRequest, nowMs: number): boolean {
   return deadlineMs - nowMs < FAILOVER_MS || LOCK_OPERATIONS.has(request.op);
 }
 

@@ -1,5 +1,6 @@
 import type { Timer } from '../ports/clock.js';
-import { LOCK_OPERATIONS } from './forwarding-time.js';
+import { isUrgent, LOCK_OPERATIONS } from './forwarding-time.js';
+import { isSignOfLife } from './operation-traits.js';
 import type { PendingRequest } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
 import type { UnansweredRequests } from './unanswered-requests.js';
@@ -37,9 +38,11 @@ export class LargeRequests {
   /** Whether sending must wait, because a follower would forward one just before the client moves to the leader. */
   awaitLeader(): boolean {
     this.stop();
-    if (this.#ids.size === 0) return false;
-    const isUnsent = this.#all().some(({ sent, kind }) => !sent && kind === 'sessionWrite');
-    if (!isUnsent || this.parts.requestTimeoutMs < MIN_TIMEOUT_MS || this.parts.isAboutToMove?.() !== true)
+    if (
+      !this.#hasUnsentWrite() ||
+      this.parts.requestTimeoutMs < MIN_TIMEOUT_MS ||
+      this.parts.isAboutToMove?.() !== true
+    )
       return false;
     // It would wait too, since requests leave in order.
     if (this.pending.all().some(({ sent, request }) => !sent && LOCK_OPERATIONS.has(request.op))) return false;
@@ -47,9 +50,26 @@ export class LargeRequests {
     return true;
   }
 
+  /**
+   * Whether all but signs of life must wait, because the heartbeat is still connecting. Behind an upload, each of its
+   * round trips would wait in the link's queue. The session could end first, and the write would be sent again.
+   */
+  awaitHeartbeat(): boolean {
+    if (!this.#hasUnsentWrite() || this.parts.isHeartbeatConnecting?.() !== true) return false;
+    const nowMs = this.parts.clock.nowMs();
+    if (this.pending.all().some((each) => !each.sent && !isSignOfLife(each.request) && isUrgent(each, nowMs)))
+      return false;
+    this.#timer = this.parts.clock.setTimer(RECHECK_MS, this.flush);
+    return true;
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
+  }
+
+  #hasUnsentWrite(): boolean {
+    return this.#ids.size > 0 && this.#all().some(({ sent, kind }) => !sent && kind === 'sessionWrite');
   }
 
   #all(): readonly PendingRequest[] {

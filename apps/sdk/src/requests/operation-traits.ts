@@ -10,6 +10,10 @@ export function isOutsideWindow({ op }: ClientRequest): boolean {
   return op === 'status' || OPERATIONS[op].kind === 'idempotentWrite';
 }
 
+/** Whether the request only renews a lease or checks on one or on the node, so that its place among the others does not matter. */
+export const isSignOfLife = ({ op }: ClientRequest): boolean =>
+  op === 'leaseKeepAlive' || op === 'leaseInfo' || op === 'status';
+
 /** Whether the request may use the reserve, because it is needed to end an overload, or frees something on a node. */
 export function mayUseReserve(request: ClientRequest): boolean {
   const { op } = request;

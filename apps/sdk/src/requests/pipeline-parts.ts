@@ -19,6 +19,8 @@ export type PipelineParts = {
   readonly isWithLeader?: () => boolean;
   /** Looks for the leader, and returns whether the client expects to move there in a moment. */
   readonly isAboutToMove?: () => boolean;
+  /** Whether the heartbeat has just been started, and has yet to renew the session. */
+  readonly isHeartbeatConnecting?: () => boolean;
   /** The connected node cannot serve. */
   readonly nodeUseless: (reason: string) => void;
 };

@@ -13,7 +13,7 @@ import { FollowUps } from './follow-ups.js';
 import { startStay, type Stay } from './forwarding-time.js';
 import { buildFrames } from './frame-builder.js';
 import { LargeRequests } from './large-requests.js';
-import { isOutsideWindow, needsLeader } from './operation-traits.js';
+import { isOutsideWindow, isSignOfLife, needsLeader } from './operation-traits.js';
 import { dueMsOf, type PendingRequest } from './pending-request.js';
 import { abandonmentError, byId, cancelledError, isThrottled, isWrite, refusalError } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
@@ -318,6 +318,7 @@ export class RequestPipeline implements RequestPort {
     const outbox = this.#outbox;
     if (!this.#connected || (outbox.length === 0 && this.#followUps.size === 0)) return;
     if (this.#large.awaitLeader()) return;
+    const isHeld = this.#large.awaitHeartbeat();
     const acknowledgedThrough = this.#advanceAcknowledged();
     if (this.#followUps.size > 0) for (const due of this.#followUps.takeDue(acknowledgedThrough)) this.#admit(due);
     const windowEnd = acknowledgedThrough + MAX_ID_WINDOW;
@@ -329,10 +330,11 @@ export class RequestPipeline implements RequestPort {
       if (pending === undefined || !this.#pending.has(pending.id)) continue;
       const isBeyondWindow = pending.id > windowEnd;
       if (isBeyondWindow && !this.#looksBeyondWindow) break;
-      if ((!isBeyondWindow || isOutsideWindow(pending.request)) && this.#makeReady(pending)) ready.push(pending);
+      const mayLeave = isHeld ? isSignOfLife(pending.request) : !isBeyondWindow || isOutsideWindow(pending.request);
+      if (mayLeave && this.#makeReady(pending)) ready.push(pending);
       else kept.push(pending);
     }
-    this.#looksBeyondWindow = false;
+    this.#looksBeyondWindow &&= isHeld;
     this.#outbox = next < outbox.length ? [...kept, ...outbox.slice(next)] : kept;
     for (const frame of buildFrames(acknowledgedThrough, ready)) this.parts.send(frame);
   };
