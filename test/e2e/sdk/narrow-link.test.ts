@@ -2,8 +2,11 @@ import { connect } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { slowLinkTo } from '../../support/slow-link.js';
+import { SHORT_TIMEOUT_MS } from '../../support/stalls.js';
 
 const LARGE = 'x'.repeat(100_000);
+/** At this rate, `LARGE` takes longer than the time-out of a request. */
+const BYTES_PER_MS = LARGE.length / (1.5 * SHORT_TIMEOUT_MS);
 const copiesIn = ({ sentBytes }: { sentBytes: number }): number => Math.floor(sentBytes / LARGE.length);
 
 let node: MemoryNode;
@@ -21,4 +24,18 @@ it('uploads a first write once, although it outlasts the session and would hold 
     .config('first-write')
     .import(JSON.stringify({ small: 1 }) + ' '.repeat(LARGE.length), { format: 'json' });
   expect(copiesIn(link.up)).toBe(1);
+});
+
+it('lets a reload finish that was sent again on a new connection', async () => {
+  await using admin = await connect({ endpoints: [node.url] });
+  const { revision: fromRevision } = await admin.config('moved').set('large', LARGE);
+  await admin.kv.compact((await admin.kv.put('later', 'value')).revision);
+  const link = await slowLinkTo(port, { bytesPerMs: BYTES_PER_MS });
+  await using client = await connect({ endpoints: [link.url], requestTimeoutMs: 2 * SHORT_TIMEOUT_MS });
+  link.bytesPerMs /= 2;
+  const reset = client.config('moved').watch('', { fromRevision }).next();
+  await expect.poll(() => copiesIn(link.down)).toBe(1);
+  link.cut();
+  expect((await reset).value).toMatchObject({ type: 'reset' });
+  expect(copiesIn(link.down)).toBe(2);
 });
