@@ -1,5 +1,6 @@
 import { connect } from '@latchkey/sdk';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { slowLinkTo } from '../../support/slow-link.js';
 import { SHORT_TIMEOUT_MS } from '../../support/stalls.js';
@@ -12,7 +13,7 @@ const copiesIn = ({ sentBytes }: { sentBytes: number }): number => Math.floor(se
 let node: MemoryNode;
 let port: number;
 beforeAll(async () => {
-  node = await startMemoryNode();
+  node = await startMemoryNode({ LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() });
   port = Number(new URL(node.url).port);
 });
 afterAll(() => node.stop());
@@ -38,4 +39,19 @@ it('lets a reload finish that was sent again on a new connection', async () => {
   link.cut();
   expect((await reset).value).toMatchObject({ type: 'reset' });
   expect(copiesIn(link.down)).toBe(2);
+});
+
+it('uploads a large secret once to have it decrypted, while the events of another watch arrive', async () => {
+  await using admin = await connect({ endpoints: [node.url] });
+  const link = await slowLinkTo(port, { bytesPerMs: BYTES_PER_MS });
+  await using client = await connect({ endpoints: [link.url], requestTimeoutMs: SHORT_TIMEOUT_MS });
+  const secrets = client.config('secret').watch('', { reveal: true });
+  await Promise.all([secrets.opened, client.kv.watch('tick').opened]);
+  const ticks = setInterval(() => void admin.kv.put('tick', '').catch(() => undefined), 300);
+  onTestFinished(() => clearInterval(ticks));
+  await admin.config('secret').set('large', LARGE, { secret: true });
+  const revealed = secrets.next();
+  await Promise.race([revealed, expect.poll(() => copiesIn(link.up)).toBeGreaterThan(1)]);
+  expect(copiesIn(link.up)).toBe(1);
+  expect((await revealed).value).toMatchObject({ value: LARGE });
 });

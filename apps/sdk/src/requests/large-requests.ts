@@ -35,6 +35,14 @@ export class LargeRequests {
     return this.parts.isWithLeader?.() === true && this.#all().some(({ sent }) => sent);
   }
 
+  /**
+   * Whether one may be crossing the link. The liveness probe does not notice an upload while other messages arrive.
+   * An acquire does not count, because it may wait on the node for hours.
+   */
+  get isUnderWay(): boolean {
+    return this.#all().some(({ sent, request }) => sent && request.op !== 'acquire');
+  }
+
   /** Whether sending must wait, because a follower would forward one just before the client moves to the leader. */
   awaitLeader(): boolean {
     this.stop();

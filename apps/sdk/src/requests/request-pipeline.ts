@@ -385,8 +385,9 @@ export class RequestPipeline implements RequestPort {
 
   #expire(nowMs: number): number {
     let earliestMs = Number.POSITIVE_INFINITY;
+    const isLinkBusy = this.parts.isLinkBusy?.() === true || this.#large.isUnderWay;
     for (const pending of this.#pending.all()) {
-      const dueMs = dueMsOf(pending, nowMs, this.parts.isLinkBusy?.() === true);
+      const dueMs = dueMsOf(pending, nowMs, isLinkBusy);
       if (dueMs <= nowMs)
         this.#fail(pending, abandonmentError(pending, 'its deadline passed', this.parts.whyUnanswered?.()));
       else if (dueMs < earliestMs) earliestMs = dueMs;
