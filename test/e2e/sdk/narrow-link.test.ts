@@ -1,7 +1,9 @@
+import { join } from 'node:path';
 import { connect } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
+import { scratchDirectory } from '../../support/scratch.js';
 import { slowLinkTo } from '../../support/slow-link.js';
 import { SHORT_TIMEOUT_MS } from '../../support/stalls.js';
 
@@ -25,6 +27,22 @@ it('uploads a first write once, although it outlasts the session and would hold 
     .config('first-write')
     .import(JSON.stringify({ small: 1 }) + ' '.repeat(LARGE.length), { format: 'json' });
   expect(copiesIn(link.up)).toBe(1);
+});
+
+it('goes on with the first read of a live object that has started from its file', async () => {
+  await using admin = await connect({ endpoints: [node.url] });
+  const lastKnownGoodFile = join(scratchDirectory(), 'settings.json');
+  await admin.config('from-file').set('small', 1);
+  (await admin.config('from-file').live('', { lastKnownGoodFile })).close();
+  await admin.config('from-file').set('large', LARGE);
+
+  const link = await slowLinkTo(port, { bytesPerMs: BYTES_PER_MS });
+  await using client = await connect({ endpoints: [link.url], requestTimeoutMs: SHORT_TIMEOUT_MS });
+  const live = await client.config('from-file').live('', { lastKnownGoodFile });
+  expect(live.value).toEqual({ small: 1 });
+  await admin.config('from-file').set('small', 2);
+  await expect.poll(() => live.value).toEqual({ small: 2, large: LARGE });
+  expect(copiesIn(link.down)).toBe(1);
 });
 
 it('lets a reload finish that was sent again on a new connection', async () => {

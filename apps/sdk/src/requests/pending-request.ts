@@ -25,6 +25,7 @@ export type PendingRequest = {
   readonly deadlineMs: number;
   /** See `CallOptions`. */
   readonly awaitsResponse?: (() => boolean) | undefined;
+  readonly laterDeadlineMs?: (() => number) | undefined;
   /** Whether it was sent on the current connection and has no response yet. */
   sent: boolean;
   /** Whether an earlier attempt may have taken effect, because it got no response, or the outcome was unknown. */
@@ -43,7 +44,11 @@ const RECHECK_MS = 250;
 /** When the request's deadline must be checked next. It has passed if that is not after `nowMs`. */
 export function dueMsOf(pending: PendingRequest, nowMs: number, isLinkBusy: boolean): number {
   const isAwaited = isLinkBusy && pending.sent && pending.awaitsResponse?.() === true;
-  return isAwaited ? Math.max(pending.deadlineMs, nowMs + RECHECK_MS) : pending.deadlineMs;
+  return Math.max(
+    pending.deadlineMs,
+    pending.laterDeadlineMs?.() ?? -Infinity,
+    isAwaited ? nowMs + RECHECK_MS : -Infinity,
+  );
 }
 
 export function isWrite(pending: PendingRequest): boolean {

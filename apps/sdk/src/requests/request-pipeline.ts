@@ -204,6 +204,7 @@ export class RequestPipeline implements RequestPort {
       session: options.session ?? null,
       deadlineMs,
       awaitsResponse: options.awaitsResponse,
+      laterDeadlineMs: options.laterDeadlineMs,
       sent: false,
       maybeDone: false,
       cancelled: false,

@@ -43,7 +43,7 @@ export const contentOf = ({ settings }: ConfigState): string =>
 
 /** Successive states of some settings. */
 export interface ConfigFeed<Setting = SourcedSetting> {
-  /** First the present state, then one after every write. Null after `stop`. A feed that has thrown is not used again. */
+  /** First the present state, then one after every write. Null after `stop`. Only the first read may be tried again after it has thrown. */
   next(): Promise<FeedState<Setting> | null>;
   stop(): void;
   /** Whether `next` waits for nothing but a write. */

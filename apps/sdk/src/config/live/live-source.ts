@@ -45,13 +45,14 @@ export class LiveSource {
     };
   }
 
-  /** For the call that opens the object, whose caller relies on the time-out. */
+  /** For a call that opens the object without a file to start from. Its caller relies on the time-out. */
   firstFeed(): ConfigFeed {
     return this.#feed(this.#feedParts);
   }
 
-  feed(): ConfigFeed {
-    return this.#feed({ ...this.#feedParts, requests: awaitingResponses(this.#feedParts.requests) });
+  feed(laterDeadlineMs?: () => number): ConfigFeed {
+    const requests = awaitingResponses(this.#feedParts.requests, () => true, laterDeadlineMs);
+    return this.#feed({ ...this.#feedParts, requests });
   }
 
   /** One candidate for each of this object's namespaces that the given one changes. */
