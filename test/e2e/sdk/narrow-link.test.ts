@@ -4,8 +4,9 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { scratchDirectory } from '../../support/scratch.js';
+import { ServerCluster } from '../../support/server-cluster.js';
 import { slowLinkTo } from '../../support/slow-link.js';
-import { SHORT_TIMEOUT_MS } from '../../support/stalls.js';
+import { SHORT_TIMEOUT_MS, STEADY_LEADER } from '../../support/stalls.js';
 
 const LARGE = 'x'.repeat(100_000);
 /** At this rate, `LARGE` takes longer than the time-out of a request. */
@@ -57,6 +58,23 @@ it('lets a reload finish that was sent again on a new connection', async () => {
   link.cut();
   expect((await reset).value).toMatchObject({ type: 'reset' });
   expect(copiesIn(link.down)).toBe(2);
+});
+
+it('stays with a follower whose response to a reload holds up the check that it can serve', async () => {
+  await using cluster = await ServerCluster.start({ size: 3, storage: 'memory', settings: STEADY_LEADER });
+  const leader = await cluster.leader();
+  await using admin = await connect({ endpoints: [cluster.url(leader)] });
+  const { revision: fromRevision } = await admin.config('follower').set('large', LARGE);
+  await admin.kv.compact((await admin.kv.put('later', 'value')).revision);
+  const followers = cluster.ids.filter((id) => id !== leader);
+  const links = await Promise.all(
+    followers.map((id) => slowLinkTo(cluster.clientPort(id), { bytesPerMs: BYTES_PER_MS / 2 })),
+  );
+  await using client = await connect({ endpoints: links.map(({ url }) => url), requestTimeoutMs: SHORT_TIMEOUT_MS });
+  await client.kv.get('later');
+  const left = new Promise((resolve) => client.on('disconnected', resolve));
+  const reset = client.config('follower').watch('', { fromRevision }).next();
+  expect(await Promise.race([reset, left])).toMatchObject({ value: { type: 'reset' } });
 });
 
 it('uploads a large secret once to have it decrypted, while the events of another watch arrive', async () => {

@@ -74,7 +74,7 @@ export class ServiceCheck {
       this.#dueMs = clock.nowMs() + INTERVAL_MS;
     };
     call.result.then(ended, ended);
-    requests.submit({ op: 'status' }).result.then(arrived, arrived);
+    requests.submit({ op: 'status' }, { awaitsResponse: () => this.#call === call }).result.then(arrived, arrived);
   }
 
   disconnected(): void {
