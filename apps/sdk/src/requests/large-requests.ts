@@ -1,7 +1,7 @@
 import type { Timer } from '../ports/clock.js';
 import { isUrgent, LOCK_OPERATIONS } from './forwarding-time.js';
 import { isSignOfLife } from './operation-traits.js';
-import type { PendingRequest } from './pending-request.js';
+import { isWrite, type PendingRequest } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
 import type { UnansweredRequests } from './unanswered-requests.js';
 
@@ -19,6 +19,7 @@ export class LargeRequests {
   #timer: Timer | null = null;
   /** Those that have been answered are dropped at the next look. */
   readonly #ids = new Set<number>();
+  #firstWriteId: number | null = null;
 
   constructor(
     private readonly parts: PipelineParts,
@@ -26,8 +27,9 @@ export class LargeRequests {
     private readonly flush: () => void,
   ) {}
 
-  added({ id, bytes }: PendingRequest): void {
-    if (bytes >= LARGE_BYTES) this.#ids.add(id);
+  added(request: PendingRequest): void {
+    if (request.bytes >= LARGE_BYTES) this.#ids.add(request.id);
+    if (isWrite(request)) this.#firstWriteId ??= request.id;
   }
 
   /** Whether the leader is working on one. Another node would only forward it there, and a leader that cannot serve steps down. */
@@ -36,11 +38,11 @@ export class LargeRequests {
   }
 
   /**
-   * Whether one may be crossing the link. The liveness probe does not notice an upload while other messages arrive.
-   * An acquire does not count, because it may wait on the node for hours.
+   * Whether a large background read may be crossing the link. The liveness probe does not notice an upload while other
+   * messages arrive. The application's writes do not count: at a node without a leader, they would delay every error.
    */
   get isUnderWay(): boolean {
-    return this.#all().some(({ sent, request }) => sent && request.op !== 'acquire');
+    return this.#all().some(({ sent, awaitsResponse }) => sent && awaitsResponse !== undefined);
   }
 
   /** Whether sending must wait, because a follower would forward one just before the client moves to the leader. */
@@ -60,10 +62,12 @@ export class LargeRequests {
 
   /**
    * Whether all but signs of life must wait, because the heartbeat is still connecting. Behind an upload, each of its
-   * round trips would wait in the link's queue. The session could end first, and the write would be sent again.
+   * round trips would wait in the link's queue. The session could end first, and the write would be sent again. Only
+   * the client's first write waits, because a later one may be under a lock or lease whose time is running.
    */
   awaitHeartbeat(): boolean {
-    if (!this.#hasUnsentWrite() || this.parts.isHeartbeatConnecting?.() !== true) return false;
+    const isFirst = this.#ids.size > 0 && this.#all().some(({ id, sent }) => !sent && id === this.#firstWriteId);
+    if (!isFirst || this.parts.isHeartbeatConnecting?.() !== true) return false;
     const nowMs = this.parts.clock.nowMs();
     if (this.pending.all().some((each) => !each.sent && !isSignOfLife(each.request) && isUrgent(each, nowMs)))
       return false;

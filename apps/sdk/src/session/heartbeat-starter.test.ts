@@ -107,11 +107,17 @@ describe('a large write of a client whose heartbeat cannot connect', () => {
     core.events.on('disconnected', disconnected);
     const writes = Promise.all([client.kv.put('k', LARGE), client.kv.put('k', 'later')]);
     const outcome = track(writes);
-    await world.clock.advance(9_000);
+    await world.clock.advance(1_900);
     expect(outcome.state).toBe('pending');
-    const [first, second] = await world.finish(writes, 2_000);
+    const [first, second] = await world.finish(writes, 200);
     expect(second.revision).toBeGreaterThan(first.revision);
     expect([core.session?.id, disconnected.mock.calls]).toEqual([id, []]);
+  });
+
+  it('does not wait after another write, which may have started a timed lock or a lease', async () => {
+    const { world, client } = await deferredClient(SESSION_TTL_MS, false, 60_000);
+    await world.finish(client.kv.put('k', 'small'), 100);
+    await world.finish(client.kv.put('k', LARGE), 1_000);
   });
 
   it.each<[string, number, (client: Latchkey) => Promise<unknown>]>([

@@ -8,7 +8,7 @@ import type { SessionKeeper } from './session-keeper.js';
 /** The least time that a late-starting thread gets to connect and renew, without help from the event loop. */
 const START_ALLOWANCE_MS = 5_000;
 /** A heartbeat that has not renewed anything after this long may be unable to connect. */
-const CONNECTING_MS = 2 * START_ALLOWANCE_MS;
+const CONNECTING_MS = 2_000;
 const POLL_MS = 10;
 
 type StarterParts = {
