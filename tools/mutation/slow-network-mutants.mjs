@@ -81,9 +81,9 @@ export const SLOW_NETWORK_MUTANTS = [
   {
     id: 'leader-ignores-uploads',
     breaks: "an upload that fills the leader's link deposes it",
-    file: 'libs/raft/src/election/peer-connection.ts',
-    find: 'progress.heardAtMs - forMs',
-    replace: 'Infinity',
+    file: 'libs/raft/src/election/quorum-check.ts',
+    find: 'untilMs >= heardAtMs',
+    replace: 'false',
     tests: ['libs/raft/src/election/patience.test.ts'],
   },
   {

@@ -13,7 +13,8 @@ it.each([
   const check = new FollowerCheck({
     clock,
     replica: { status: () => status, readBarrier: () => new Promise(() => undefined) },
-    electionTimeoutMs: 1_000,
+    settings: { electionTimeoutMs: 1_000 },
+    events: { isInDoubt: false, onDoubtChanged: () => () => undefined },
     logger: { info: () => undefined, warn: () => undefined },
   });
   check.start();

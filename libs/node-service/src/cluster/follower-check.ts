@@ -2,6 +2,7 @@ import type { NodeId } from '@latchkey/raft';
 import { ReplicaError, type Clock, type Replica, type Timer } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
 import { Listeners } from './listeners.js';
+import type { NodeEvents } from './node-events.js';
 
 const TICK_MS = 500;
 const MIN_PATIENCE_MS = 2_000;
@@ -15,7 +16,8 @@ export const BEHIND = 'this node cannot keep up with the leader; check its CPU, 
 type FollowerCheckParts = {
   readonly clock: Clock;
   readonly replica: Pick<Replica<unknown>, 'status' | 'readBarrier'>;
-  readonly electionTimeoutMs: number;
+  readonly settings: { readonly electionTimeoutMs: number };
+  readonly events: Pick<NodeEvents, 'isInDoubt' | 'onDoubtChanged'>;
   readonly logger: Pick<PartLogger, 'info' | 'warn'>;
 };
 
@@ -33,7 +35,9 @@ export class FollowerCheck {
   /** How long no barrier has succeeded. Counted in ticks, so that a pause of this process does not count. */
   private waitedMs = 0;
 
-  constructor(private readonly parts: FollowerCheckParts) {}
+  constructor(private readonly parts: FollowerCheckParts) {
+    parts.events.onDoubtChanged(() => this.changed.tell(null));
+  }
 
   start(): void {
     this.timer = this.parts.clock.setTimer(TICK_MS, () => {
@@ -58,6 +62,7 @@ export class FollowerCheck {
 
   /** A node that was behind may be elected. Its clients would leave it only to have their requests forwarded back. */
   announced(leaderId: NodeId | null): NodeId | null {
+    if (this.parts.events.isInDoubt) return null;
     return this.isBehind && leaderId !== this.parts.replica.status().nodeId ? null : leaderId;
   }
 
@@ -67,7 +72,8 @@ export class FollowerCheck {
   }
 
   private tick(): void {
-    const { replica, electionTimeoutMs } = this.parts;
+    const { replica } = this.parts;
+    const { electionTimeoutMs } = this.parts.settings;
     const follows = this.follows();
     const writesMs = PATIENCE_WRITES * replica.status().writeDelayMs;
     if (this.waitedMs >= Math.max(MIN_PATIENCE_MS, PATIENCE_ELECTION_TIMEOUTS * electionTimeoutMs, writesMs) && follows)

@@ -127,9 +127,24 @@ describe("a leader's patience", () => {
     expect(timeoutsToStepDown(node)).toBe(timeouts - 0.5);
   });
 
+  it('is in doubt from the usual timeout until a response comes', () => {
+    const node = leaderAfter([]);
+    const doubts = () => node.outcomes.flatMap((each) => (each.type === 'doubtChanged' ? each.isInDoubt : []));
+    node.step({ type: 'slowInflow', forMs: T });
+    wait(node, T - 1);
+    expect(doubts()).toEqual([]);
+    wait(node, 1);
+    expect(doubts()).toEqual([true]);
+    wait(node, T);
+    node.receive(N2, appendAccepted(1, 1));
+    wait(node, T / 2);
+    expect([doubts(), node.status.role]).toEqual([[true, false], 'leader']);
+  });
+
   it('does not count an upload that came before the last response', () => {
     const node = leaderAfter([]);
     node.step({ type: 'slowInflow', forMs: T });
+    wait(node, 1);
     for (const peer of [N2, N3]) node.receive(peer, appendAccepted(1, 1));
     expect(timeoutsToStepDown(node)).toBe(1);
   });

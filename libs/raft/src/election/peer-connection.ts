@@ -61,15 +61,6 @@ export function handlePeerTransferring(state: RaftState, peer: NodeId, isOutgoin
 }
 
 /**
- * The leader's own link may be dropping the responses of followers that still hear it. It waits for each as if its last
- * message had taken this long. Nothing was heard, so the wait still counts from that message.
- */
-export function handleSlowInflow({ leader }: RaftState, forMs: number): void {
-  for (const progress of leader?.progress.values() ?? [])
-    progress.transferringSinceMs = Math.min(progress.transferringSinceMs, progress.heardAtMs - forMs);
-}
-
-/**
  * Returns the peer to `probe`, because appends in flight may have been lost. A peer in `snapshot` stays there until the
  * driver reports `snapshotTransferEnded`.
  */
