@@ -1,5 +1,7 @@
 /** A message that is quicker than this is never reported, so a fast link pays nothing. */
 const REPORT_INTERVAL_MS = 50;
+/** A full link can deliver nothing for a while. A message that is stuck for longer no longer counts. */
+const MAX_STALL_MS = 1_000;
 
 type InflowListener = (arrivingForMs: number) => void;
 
@@ -18,20 +20,30 @@ export function onSlowInflow(listener: InflowListener): () => void {
 
 /** Follows the messages of one socket, for `onSlowInflow`. */
 export class Inflow {
+  private timer: NodeJS.Timeout | null = null;
   private startedAtMs: number | null = null;
-  private reportedForMs = 0;
+  private continuedAtMs = 0;
 
   /** More bytes have arrived, and their message is not complete. */
   continues(): void {
-    const nowMs = performance.now();
-    const forMs = nowMs - (this.startedAtMs ??= nowMs);
-    if (forMs < this.reportedForMs + REPORT_INTERVAL_MS) return;
-    this.reportedForMs = forMs;
-    for (const listener of listeners) listener(forMs);
+    this.continuedAtMs = performance.now();
+    const startedAtMs = (this.startedAtMs ??= this.continuedAtMs);
+    this.timer ??= setInterval(() => this.report(startedAtMs), REPORT_INTERVAL_MS).unref();
   }
 
   ends(): void {
     this.startedAtMs = null;
-    this.reportedForMs = 0;
+    this.stopReports();
+  }
+
+  private report(startedAtMs: number): void {
+    const nowMs = performance.now();
+    if (nowMs > this.continuedAtMs + MAX_STALL_MS) return this.stopReports();
+    for (const listener of listeners) listener(nowMs - startedAtMs);
+  }
+
+  private stopReports(): void {
+    if (this.timer !== null) clearInterval(this.timer);
+    this.timer = null;
   }
 }

@@ -39,7 +39,8 @@ export class BodyUpload {
       request.once('close', () => void (request.readableEnded || reservation.release()));
     };
     const inflow = new Inflow();
-    request.on('data', count).on('data', () => inflow.continues());
+    request.on('data', count);
+    request.on('data', () => inflow.continues()).once('end', () => inflow.ends());
   }
 
   /** Reserves room for a small body that has arrived, and is large when decompressed. @throws WireError */
