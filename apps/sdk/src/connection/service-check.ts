@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../ports/clock.js';
 import { afterStay } from '../requests/forwarding-time.js';
+import { SERVICE_PROBE } from '../requests/operation-traits.js';
 import type { RequestPipeline } from '../requests/request-pipeline.js';
 import type { Call } from '../requests/request-port.js';
 
@@ -10,11 +11,6 @@ const PATIENCES_PER_TIMEOUT = 5;
 const MAX_DOUBLINGS = 3;
 const STALLED_TICKS = 3;
 const INTERVAL_MS = 2_000;
-/**
- * The lease that the check asks for. Any client may ask for one that does not exist, and the node must catch up with
- * the leader to respond.
- */
-const UNUSED_LEASE_ID = '7fffffffffffffff';
 
 type ServiceCheckParts = {
   readonly clock: Clock;
@@ -54,7 +50,7 @@ export class ServiceCheck {
     const { clock, requests, isNeeded, failed } = this.parts;
     if (this.#call !== null || clock.nowMs() < this.#dueMs || !isNeeded()) return;
     const patienceMs = this.#patienceMs();
-    const call = requests.submit({ op: 'leaseInfo', id: UNUSED_LEASE_ID }, { deadlineMs: Infinity });
+    const call = requests.submit(SERVICE_PROBE, { deadlineMs: Infinity });
     this.#call = call;
     let timer: Timer | null = null;
     const timedOut = (): void => {

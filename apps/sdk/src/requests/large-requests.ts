@@ -20,16 +20,25 @@ export class LargeRequests {
   /** Those that have been answered are dropped at the next look. */
   readonly #ids = new Set<number>();
   #firstWriteId: number | null = null;
+  /** Those whose last attempt has failed, until a node has served a probe. */
+  readonly #failed = new Set<PendingRequest>();
+  #isProbing = false;
 
   constructor(
     private readonly parts: PipelineParts,
     private readonly pending: UnansweredRequests,
     private readonly flush: () => void,
+    private readonly probe: (deadlineMs: number) => Promise<unknown>,
   ) {}
 
   added(request: PendingRequest): void {
     if (request.bytes >= LARGE_BYTES) this.#ids.add(request.id);
     if (isWrite(request)) this.#firstWriteId ??= request.id;
+  }
+
+  /** The request must be sent again, because its node could not serve it or its connection ended. */
+  failed(request: PendingRequest): void {
+    if (request.bytes >= LARGE_BYTES) this.#failed.add(request);
   }
 
   /** Whether the leader is working on one. Another node would only forward it there, and a leader that cannot serve steps down. */
@@ -60,12 +69,34 @@ export class LargeRequests {
     return true;
   }
 
+  /** Returns which requests must stay in the outbox for now; null if none. Call it after `awaitLeader`. */
+  hold(): ((request: PendingRequest) => boolean) | null {
+    if (this.#awaitHeartbeat()) return ({ request }) => !isSignOfLife(request);
+    // The other writes wait too, so that they keep their order.
+    return this.#awaitService() ? (request) => isWrite(request) || this.#failed.has(request) : null;
+  }
+
+  /** Whether a probe must succeed first. A node that cannot serve would refuse each copy, several times a second. */
+  #awaitService(): boolean {
+    for (const request of this.#failed) if (this.pending.get(request.id) !== request) this.#failed.delete(request);
+    if (this.#failed.size === 0) return false;
+    if (this.#isProbing) return true;
+    this.#isProbing = true;
+    const ended = (): void => {
+      this.#isProbing = false;
+      this.#failed.clear();
+      this.flush();
+    };
+    this.probe(Math.max(...Array.from(this.#failed, ({ deadlineMs }) => deadlineMs))).then(ended, ended);
+    return true;
+  }
+
   /**
    * Whether all but signs of life must wait, because the heartbeat is still connecting. Behind an upload, each of its
    * round trips would wait in the link's queue. The session could end first, and the write would be sent again. Only
    * the client's first write waits, because a later one may be under a lock or lease whose time is running.
    */
-  awaitHeartbeat(): boolean {
+  #awaitHeartbeat(): boolean {
     const isFirst = this.#ids.size > 0 && this.#all().some(({ id, sent }) => !sent && id === this.#firstWriteId);
     if (!isFirst || this.parts.isHeartbeatConnecting?.() !== true) return false;
     const nowMs = this.parts.clock.nowMs();

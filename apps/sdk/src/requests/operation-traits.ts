@@ -1,13 +1,20 @@
 import { OPERATIONS, type ClientRequest, type OperationKind } from '@latchkey/contracts';
 
 /**
+ * A small read that only a node which can serve responds to. Any client may ask for a lease that does not exist, and the
+ * node must catch up with the leader to respond.
+ */
+export const SERVICE_PROBE = { op: 'leaseInfo', id: '7fffffffffffffff' } as const;
+
+/**
  * Whether the request is sent no matter how many are pending. Others may be waiting for it: for a session, or for proof
  * that the node is alive. No session remembers its outcome.
  */
-export function isOutsideWindow({ op }: ClientRequest): boolean {
+export function isOutsideWindow(request: ClientRequest): boolean {
+  const { op } = request;
   // An application may release more timed holds at once than a node accepts on one connection. Extensions have their own limit.
   if (op === 'holdRelease') return false;
-  return op === 'status' || OPERATIONS[op].kind === 'idempotentWrite';
+  return request === SERVICE_PROBE || op === 'status' || OPERATIONS[op].kind === 'idempotentWrite';
 }
 
 /** Whether the request only renews a lease or checks on one or on the node, so that its place among the others does not matter. */

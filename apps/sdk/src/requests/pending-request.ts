@@ -1,4 +1,10 @@
-import type { ClientRequest, ClientResult, ErrorBody, OperationKind } from '@latchkey/contracts';
+import {
+  OPERATIONS,
+  type ClientRequest,
+  type ClientResult,
+  type ErrorBody,
+  type OperationKind,
+} from '@latchkey/contracts';
 import {
   LatchkeyError,
   OutcomeUnknownError,
@@ -6,6 +12,8 @@ import {
   errorFromBody,
   throttleDelayMs,
 } from '../errors/latchkey-error.js';
+import type { CallOptions } from './request-port.js';
+import { requestSize } from './request-size.js';
 
 /** A request that its caller still waits for. */
 export type PendingRequest = {
@@ -49,6 +57,31 @@ export function dueMsOf(pending: PendingRequest, nowMs: number, isLinkBusy: bool
     pending.laterDeadlineMs?.() ?? -Infinity,
     isAwaited ? nowMs + RECHECK_MS : -Infinity,
   );
+}
+
+export function newPendingRequest(
+  request: ClientRequest,
+  options: CallOptions,
+  { deadlineMs, resolve, reject }: Pick<PendingRequest, 'deadlineMs' | 'resolve' | 'reject'>,
+): PendingRequest {
+  return {
+    id: 0,
+    kind: OPERATIONS[request.op].kind,
+    request,
+    bytes: requestSize(request),
+    refresh: options.refresh ?? null,
+    session: options.session ?? null,
+    deadlineMs,
+    awaitsResponse: options.awaitsResponse,
+    laterDeadlineMs: options.laterDeadlineMs,
+    sent: false,
+    maybeDone: false,
+    cancelled: false,
+    lastError: null,
+    internalErrors: 0,
+    resolve,
+    reject,
+  };
 }
 
 export function isWrite(pending: PendingRequest): boolean {

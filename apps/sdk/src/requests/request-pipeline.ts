@@ -1,4 +1,4 @@
-import { OPERATIONS, type ClientRequest, type ErrorBody, type ResponseFrame, type ResultOf } from '@latchkey/contracts';
+import type { ClientRequest, ErrorBody, ResponseFrame, ResultOf } from '@latchkey/contracts';
 import {
   ClientClosedError,
   type LatchkeyError,
@@ -13,13 +13,12 @@ import { FollowUps } from './follow-ups.js';
 import { startStay, type Stay } from './forwarding-time.js';
 import { buildFrames } from './frame-builder.js';
 import { LargeRequests } from './large-requests.js';
-import { isOutsideWindow, isSignOfLife, needsLeader } from './operation-traits.js';
-import { dueMsOf, type PendingRequest } from './pending-request.js';
+import { isOutsideWindow, needsLeader, SERVICE_PROBE } from './operation-traits.js';
+import { dueMsOf, newPendingRequest, type PendingRequest } from './pending-request.js';
 import { abandonmentError, byId, cancelledError, isThrottled, isWrite, refusalError } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
 import { isFullFor, MAX_ID_WINDOW, tooManyPending } from './request-limits.js';
 import type { Call, CallOptions, ExactRequest, RequestPort } from './request-port.js';
-import { requestSize } from './request-size.js';
 import { UnansweredRequests } from './unanswered-requests.js';
 
 const NO_OPTIONS: CallOptions = {};
@@ -65,7 +64,8 @@ export class RequestPipeline implements RequestPort {
     this.requestTimeoutMs = parts.requestTimeoutMs;
     this.#delayed = new DelayedRetries(parts.clock, parts.random, () => this.#retryDelayed());
     this.#deadlines = new DeadlineSweep(parts.clock, (nowMs) => this.#expire(nowMs));
-    this.#large = new LargeRequests(parts, this.#pending, () => this.#scheduleFlush());
+    const probe = (deadlineMs: number): Promise<unknown> => this.call(SERVICE_PROBE, { deadlineMs });
+    this.#large = new LargeRequests(parts, this.#pending, () => this.#scheduleFlush(), probe);
   }
 
   /** Whether any request is waiting for a response. */
@@ -111,7 +111,10 @@ export class RequestPipeline implements RequestPort {
     this.#connected = false;
     const again: PendingRequest[] = [];
     for (const pending of this.#pending.all()) {
-      if (pending.sent) pending.maybeDone = true;
+      if (pending.sent) {
+        pending.maybeDone = true;
+        this.#large.failed(pending);
+      }
       pending.sent = false;
       if (pending.kind === 'connection') this.#fail(pending, new UnavailableError('the connection was lost'));
       else if (pending.cancelled) this.#fail(pending, cancelledError());
@@ -195,24 +198,7 @@ export class RequestPipeline implements RequestPort {
       return null;
     }
     const deadlineMs = options.deadlineMs ?? this.parts.clock.nowMs() + this.requestTimeoutMs;
-    const pending: PendingRequest = {
-      id: 0,
-      kind: OPERATIONS[request.op].kind,
-      request,
-      bytes: requestSize(request),
-      refresh: options.refresh ?? null,
-      session: options.session ?? null,
-      deadlineMs,
-      awaitsResponse: options.awaitsResponse,
-      laterDeadlineMs: options.laterDeadlineMs,
-      sent: false,
-      maybeDone: false,
-      cancelled: false,
-      lastError: null,
-      internalErrors: 0,
-      resolve,
-      reject,
-    };
+    const pending = newPendingRequest(request, options, { deadlineMs, resolve, reject });
     if (pending.kind === 'sessionWrite') this.parts.sessionNeeded?.();
     if (options.afterAllEarlier === true) {
       this.#settledThrough = this.#lastId;
@@ -252,6 +238,7 @@ export class RequestPipeline implements RequestPort {
         if (body.code === 'INTERNAL') pending.internalErrors += 1;
         if (body.retry === 'onlyIfIdempotent') pending.maybeDone = true;
         if (body.code === 'UNAVAILABLE') this.#noteUnavailable(body);
+        if (body.code === 'UNAVAILABLE' || body.code === 'OUTCOME_UNKNOWN') this.#large.failed(pending);
         if (body.code === 'TOO_MANY') this.#settledThrough = Math.max(this.#settledThrough, pending.id - 1);
         // The node has as many lock waiters as it allows, maybe for hours, and this request would keep all others out
         // of the window. It gets a new id only once this one is acknowledged. Otherwise a copy that is still in flight
@@ -319,7 +306,7 @@ export class RequestPipeline implements RequestPort {
     const outbox = this.#outbox;
     if (!this.#connected || (outbox.length === 0 && this.#followUps.size === 0)) return;
     if (this.#large.awaitLeader()) return;
-    const isHeld = this.#large.awaitHeartbeat();
+    const isHeld = this.#large.hold();
     const acknowledgedThrough = this.#advanceAcknowledged();
     if (this.#followUps.size > 0) for (const due of this.#followUps.takeDue(acknowledgedThrough)) this.#admit(due);
     const windowEnd = acknowledgedThrough + MAX_ID_WINDOW;
@@ -331,11 +318,11 @@ export class RequestPipeline implements RequestPort {
       if (pending === undefined || !this.#pending.has(pending.id)) continue;
       const isBeyondWindow = pending.id > windowEnd;
       if (isBeyondWindow && !this.#looksBeyondWindow) break;
-      const mayLeave = isHeld ? isSignOfLife(pending.request) : !isBeyondWindow || isOutsideWindow(pending.request);
+      const mayLeave = (!isBeyondWindow || isOutsideWindow(pending.request)) && isHeld?.(pending) !== true;
       if (mayLeave && this.#makeReady(pending)) ready.push(pending);
       else kept.push(pending);
     }
-    this.#looksBeyondWindow &&= isHeld;
+    this.#looksBeyondWindow &&= isHeld !== null;
     this.#outbox = next < outbox.length ? [...kept, ...outbox.slice(next)] : kept;
     for (const frame of buildFrames(acknowledgedThrough, ready)) this.parts.send(frame);
   };
