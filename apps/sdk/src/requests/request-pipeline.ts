@@ -238,7 +238,7 @@ export class RequestPipeline implements RequestPort {
         if (body.code === 'INTERNAL') pending.internalErrors += 1;
         if (body.retry === 'onlyIfIdempotent') pending.maybeDone = true;
         if (body.code === 'UNAVAILABLE') this.#noteUnavailable(body);
-        if (body.code === 'UNAVAILABLE' || body.code === 'OUTCOME_UNKNOWN') this.#large.failed(pending);
+        if (body.code !== 'TOO_MANY') this.#large.failed(pending);
         if (body.code === 'TOO_MANY') this.#settledThrough = Math.max(this.#settledThrough, pending.id - 1);
         // The node has as many lock waiters as it allows, maybe for hours, and this request would keep all others out
         // of the window. It gets a new id only once this one is acknowledged. Otherwise a copy that is still in flight
