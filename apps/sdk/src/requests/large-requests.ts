@@ -1,6 +1,6 @@
 import type { Timer } from '../ports/clock.js';
 import { isUrgent, LOCK_OPERATIONS } from './forwarding-time.js';
-import { isOutsideWindow, isSignOfLife, needsLeader } from './operation-traits.js';
+import { isSignOfLife, needsLeader } from './operation-traits.js';
 import { isWrite, type PendingRequest } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
 import type { UnansweredRequests } from './unanswered-requests.js';
@@ -73,7 +73,7 @@ export class LargeRequests {
   hold(): ((request: PendingRequest) => boolean) | null {
     if (this.#awaitHeartbeat()) return ({ request }) => !isSignOfLife(request);
     // The others that need a leader wait too, so that they keep their order.
-    return this.#awaitService() ? (each) => needsLeader(each) && !isOutsideWindow(each.request) : null;
+    return this.#awaitService() ? (each) => needsLeader(each) && !isSignOfLife(each.request) : null;
   }
 
   /** Whether a probe must succeed first. A node that cannot serve would refuse each copy, several times a second. */

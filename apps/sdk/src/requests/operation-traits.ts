@@ -19,7 +19,7 @@ export function isOutsideWindow(request: ClientRequest): boolean {
 
 /** Whether the request only renews a lease or checks on one or on the node, so that its place among the others does not matter. */
 export const isSignOfLife = ({ op }: ClientRequest): boolean =>
-  op === 'leaseKeepAlive' || op === 'leaseInfo' || op === 'status';
+  op === 'leaseKeepAlive' || op === 'leaseRetime' || op === 'leaseInfo' || op === 'status';
 
 /** Whether the request may use the reserve, because it is needed to end an overload, or frees something on a node. */
 export function mayUseReserve(request: ClientRequest): boolean {
