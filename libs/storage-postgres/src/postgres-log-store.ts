@@ -11,6 +11,7 @@ import {
 import { appendBatch, type Owned } from './log/append-batch.js';
 import { shownAddress } from './connection/database-address.js';
 import { BEGIN_READING, readState } from './log/log-reader.js';
+import type { LogRow } from './log/log-row.js';
 import { LogSegments } from './log/log-segments.js';
 import { confirmOwner, locateStoreRow } from './log/log-writer.js';
 import { ConfirmedState } from './identity/confirmed-state.js';
@@ -49,6 +50,8 @@ export type PostgresLogStoreOptions = {
   readonly copies?: CopyWatch;
   /** While a preview has a connection, returns a promise of its end. */
   readonly previewEnd?: () => Promise<void> | null;
+  /** See `PostgresPreview.takeLogRows`. */
+  readonly takePreviewedRows?: () => readonly LogRow[];
 };
 
 const PERSIST_TIMEOUT_MS = 6_000;
@@ -269,7 +272,7 @@ export class PostgresLogStore implements LogStore {
     this.format = format;
     const [, { hardState, entries, tail, checkpoint }] = await together([
       begin(client, BEGIN_READING),
-      readState(client, claim.epoch),
+      readState(client, claim.epoch, this.options.takePreviewedRows?.()),
     ]);
     const [place] = await together([
       locateStoreRow(client, claim.epoch),

@@ -1,10 +1,13 @@
 // @module-tag posix
 // @module-tag postgres
+import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@latchkey/sdk';
 import { io } from 'socket.io-client';
 import { expect, it, onTestFinished } from 'vitest';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
+import { queryOnce } from '../../support/postgres.js';
+import { slowLinkTo } from '../../support/slow-link.js';
 import { fillStore, FREQUENT_CHECKPOINTS, narrowLink } from './long-load.js';
 import { clientOf, PairProcess } from './pair.js';
 
@@ -71,5 +74,33 @@ it('keeps a lock through a crash and a load that outlasts its TTL, and renews no
   const [first, second] = await writes;
   expect(second?.revision).toBe((first?.revision ?? NaN) + 1);
   expect(await rival.lock('held').tryAcquire()).toBeNull();
+  expect(lock.signal.reason).toBeUndefined();
+});
+
+it('reads the log after the checkpoint once, for both the renewals and the load', async () => {
+  const database = await createManagedDatabase();
+  const url = new URL(database.url);
+  const link = await slowLinkTo(Number(url.port), {});
+  url.port = new URL(link.url).port;
+  const active = await PairProcess.start(database.url);
+  const standby = await PairProcess.start(url.href);
+  const client = await clientOf(standby);
+  const lock = await client.lock('held').acquire();
+  const values = Array.from({ length: 15 }, () => randomBytes(100 * 1024));
+  for (const [at, value] of values.entries()) await client.kv.put(`large/${at}`, value);
+  const bytesBefore = link.down.sentBytes;
+
+  await active.program.stop();
+  await standby.active();
+  const readBytes = link.down.sentBytes - bytesBefore;
+  // A checkpoint that was due meanwhile has a second copy of the values before it.
+  const [saved] = await queryOnce(
+    database.url,
+    `SELECT coalesce(sum(octet_length(bytes)), 0) AS bytes FROM latchkey.log_batch
+     WHERE first_index <= (SELECT max(snapshot_index) FROM latchkey.checkpoint)`,
+  );
+  expect(readBytes - Number(saved?.['bytes'])).toBeLessThan(1.25 * Buffer.concat(values).length);
+  for (const [at, value] of values.entries())
+    expect(value.equals((await client.kv.get(`large/${at}`))?.value ?? Buffer.of())).toBe(true);
   expect(lock.signal.reason).toBeUndefined();
 });

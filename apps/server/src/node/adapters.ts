@@ -32,6 +32,7 @@ export async function createStores(
     readonly claimedAs: string;
     readonly copies?: CopyWatch;
     readonly previewEnd?: () => Promise<void> | null;
+    readonly takePreviewedRows?: () => ReturnType<PostgresPreview['takeLogRows']>;
   },
 ): Promise<Stores> {
   const { nodeId, clusterId, dataDir, databaseUrl } = settings;

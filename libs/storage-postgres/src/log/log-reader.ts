@@ -41,11 +41,15 @@ export const COLUMN_COUNT = 7;
 
 const READ_STATE = `SELECT epoch, current_term, voted_for, last_index, last_checksum, state_checksum FROM ${STORE_ROW}`;
 
-const boundedPage = ({ after, maxBytes }: Record<'after' | 'maxBytes', string>): string => `
+/** SQL for the rows that start after an index, and before another if there is one. */
+const rowsBetween = (after: string | number, before?: number): string =>
+  `${BATCH_TABLE} WHERE first_index > ${after}${before === undefined ? '' : ` AND first_index < ${before}`}`;
+
+const boundedPage = (rows: string, maxBytes: number): string => `
   SELECT ${COLUMNS}
   FROM (
     SELECT *, sum(octet_length(bytes)) OVER (ORDER BY first_index ROWS UNBOUNDED PRECEDING) AS byte_sum
-    FROM (SELECT * FROM ${BATCH_TABLE} WHERE first_index > ${after} ORDER BY first_index LIMIT ${MAX_PAGE_ROWS}) AS next) AS page
+    FROM (SELECT * FROM ${rows} ORDER BY first_index LIMIT ${MAX_PAGE_ROWS}) AS next) AS page
   WHERE byte_sum - octet_length(bytes) < ${maxBytes}
   ORDER BY first_index`;
 
@@ -72,24 +76,46 @@ type StateColumns = {
  * Reads the hard state and the whole log. Verifies each row's checksum, that indexes and the checksum chain are
  * continuous, and that the log runs from the cut to the end recorded by the last write. Call it after `BEGIN_READING`,
  * so that a concurrent claim cannot make the result inconsistent.
+ * @param known the rows of a `readTail` just before. They are not fetched again if the log still ends with them
  * @throws LogStoreError corrupt, naming the row; fenced
  */
-export async function readState(client: ClientBase, epoch: number): Promise<StoredState> {
+export async function readState(
+  client: ClientBase,
+  epoch: number,
+  known: readonly LogRow[] = [],
+): Promise<StoredState> {
+  const before = known[0]?.firstIndex;
   const [{ currentTerm, votedFor, tail }, { record: checkpoint }, page] = await together([
     readStateRow(client, epoch),
     readRecord(client),
-    readFirstPage(client, CUT),
+    readFirstPage(client, CUT, before),
   ]);
   const entries: LogEntry[] = [];
-  const end = await readLog(client, checkpoint, page, entries);
+  const take = (row: LogRow): void => addEntries(row, checkpoint.base, entries);
+  let end = await readLog(client, { cut: checkpoint.cut, before }, page, take);
+  if (leadsFromTo(known, end, tail)) {
+    for (const row of known) take(row);
+    end = tail;
+  } else if (before !== undefined) {
+    end = await readLog(client, { cut: end }, await readFirstPage(client, end.lastIndex), take);
+  }
   assertEnds(end, tail);
   assertCheckpointInLog(checkpoint, tail);
   const hardState = { currentTerm: term(currentTerm), votedFor: votedFor === null ? null : nodeId(votedFor) };
   return { hardState, entries, tail, checkpoint };
 }
 
+/** Whether a chain of rows leads from one end of the log to another. A checksum covers all earlier rows. */
+function leadsFromTo(rows: readonly LogRow[], from: LogTail, to: LogTail): boolean {
+  const [first, last] = [rows[0], rows.at(-1)];
+  const follows = first?.firstIndex === from.lastIndex + 1 && first.previousChecksum === from.checksum;
+  return follows && last?.lastIndex === to.lastIndex && last.checksum === to.checksum;
+}
+
 /** Reads and verifies only the entries after the checkpoint, within the caller's snapshot. @throws as `readState` does */
-export async function readTail(client: ClientBase): Promise<Pick<StoredState, 'checkpoint' | 'entries'>> {
+export async function readTail(
+  client: ClientBase,
+): Promise<Pick<StoredState, 'checkpoint' | 'entries'> & { readonly logRows: readonly LogRow[] }> {
   const [{ record: checkpoint, epoch }, [columns], page] = await together([
     readRecord(client),
     send<StateColumns>(client, READ_STATE),
@@ -103,8 +129,13 @@ export async function readTail(client: ClientBase): Promise<Pick<StoredState, 'c
   const hasBase = row !== null && row.firstIndex <= base.index;
   const cut = hasBase ? { lastIndex: row.firstIndex - 1, checksum: row.previousChecksum } : checkpoint.cut;
   const entries: LogEntry[] = [];
-  assertEnds(await readLog(client, { ...checkpoint, base, cut }, page, entries), tail);
-  return { checkpoint, entries };
+  const logRows: LogRow[] = [];
+  const end = await readLog(client, { cut }, page, (logRow) => {
+    addEntries(logRow, base, entries);
+    logRows.push(logRow);
+  });
+  assertEnds(end, tail);
+  return { checkpoint, entries, logRows };
 }
 
 /** @throws LogStoreError corrupt when the log's last rows are missing, or there are too many */
@@ -146,7 +177,7 @@ export async function readRowBefore(client: ClientBase, index: number): Promise<
  * @throws LogStoreError corrupt
  */
 export async function readPageAfter(client: ClientBase, index: number, maxBytes: number): Promise<LogRow[]> {
-  const query = boundedPage({ after: `${index}`, maxBytes: `${maxBytes}` });
+  const query = boundedPage(rowsBetween(index), maxBytes);
   const copied = await copyOut(client, query, 2 * maxBytes, STATEMENT_TIMEOUT_MS);
   const tuples = new CopiedTuples(copied, BATCH_TABLE);
   const rows: LogRow[] = [];
@@ -179,19 +210,24 @@ function stateFrom(columns: StateColumns | undefined, epoch: number | null): Dur
 }
 
 /** The server limits its size, because nothing is known about the rows yet. A short log needs no other page. */
-function readFirstPage(client: ClientBase, after: string): Promise<Buffer> {
-  return copyOut(client, boundedPage({ after, maxBytes: `${FIRST_PAGE_BYTES}` }), PAGE_BYTES);
+function readFirstPage(client: ClientBase, after: string | number, before?: number): Promise<Buffer> {
+  return copyOut(client, boundedPage(rowsBetween(after, before), FIRST_PAGE_BYTES), PAGE_BYTES);
 }
 
-/**
- * Adds the entries after the base to `entries`, and returns the end of the log. Their data points into the fetched
- * buffers.
- */
+/** Verifies a row, and adds its entries after the base to `entries`. Their data points into the fetched buffers. */
+function addEntries(row: LogRow, base: LogPosition, entries: LogEntry[]): void {
+  for (const entry of entriesOf(row)) {
+    if (entry.index > base.index) entries.push(entry);
+    else if (entry.index === base.index) assertBase(entry, base);
+  }
+}
+
+/** Passes on the chain of rows after `cut` that start before `before`, and returns its end. */
 async function readLog(
   client: ClientBase,
-  { base, cut }: CheckpointRecord,
+  { cut, before }: { readonly cut: LogTail; readonly before?: number | undefined },
   firstPage: Buffer,
-  entries: LogEntry[],
+  take: (row: LogRow) => void,
 ): Promise<LogTail> {
   let tail = cut;
   for (let copied = firstPage, pageRows = MAX_PAGE_ROWS; ;) {
@@ -200,16 +236,13 @@ async function readLog(
     for (; rows.next(COLUMN_COUNT); rowCount += 1) {
       const row = copiedRow(rows);
       assertFollows(row, tail);
-      for (const entry of entriesOf(row)) {
-        if (entry.index > base.index) entries.push(entry);
-        else if (entry.index === base.index) assertBase(entry, base);
-      }
+      take(row);
       tail = { lastIndex: row.lastIndex, checksum: row.checksum };
     }
     if (rowCount < pageRows && (copied !== firstPage || copied.length < FIRST_PAGE_BYTES)) return tail;
     const fitting = Math.floor((PAGE_FILL * PAGE_BYTES * rowCount) / copied.length);
     pageRows = Math.min(MAX_PAGE_ROWS, Math.max(MIN_PAGE_ROWS, fitting));
-    const query = `SELECT ${COLUMNS} FROM ${BATCH_TABLE} WHERE first_index > ${tail.lastIndex} ORDER BY first_index LIMIT ${pageRows}`;
+    const query = `SELECT ${COLUMNS} FROM ${rowsBetween(tail.lastIndex, before)} ORDER BY first_index LIMIT ${pageRows}`;
     copied = await copyOut(client, query, PAGE_BYTES);
   }
 }

@@ -10,6 +10,7 @@ import { StoreConnection } from '../connection/store-connection.js';
 import { PLACE } from '../copies/fingerprint.js';
 import { claimedByAnother } from '../identity/identity-record.js';
 import { readTail } from '../log/log-reader.js';
+import type { LogRow } from '../log/log-row.js';
 import { BATCH_TABLE, IDENTITY_TABLE, ROW_TABLE, STORE_ROW } from '../schema-names.js';
 import { readCurrentVersions, readSections } from './partial-reads.js';
 import { begin, send, together } from '../connection/statement-batch.js';
@@ -45,6 +46,7 @@ export class PostgresPreview implements StorePreview {
   private lastTurn: Promise<unknown> = Promise.resolve();
   private readonly connections = new Map<'claim' | 'history', StoreConnection>();
   private checkpoint: CheckpointRecord | null = null;
+  private logRows: readonly LogRow[] = [];
   /** Whether a second connection may be opened; null until that was read. */
   private hasRoom: boolean | null = null;
   private isClosed = false;
@@ -54,7 +56,7 @@ export class PostgresPreview implements StorePreview {
   read(sections: readonly number[]): ReturnType<StorePreview['read']> {
     this.end ??= new Promise((resolve) => (this.onEnded = resolve));
     return this.inTurn(async (client) => {
-      const [, , { checkpoint, entries }, rows] = await together([
+      const [, , { checkpoint, entries, logRows }, rows] = await together([
         begin(client, BEGIN_PREVIEW),
         this.assertJudged(client),
         readTail(client),
@@ -62,8 +64,16 @@ export class PostgresPreview implements StorePreview {
       ]);
       await this.commitRead(client);
       this.checkpoint = checkpoint;
+      this.logRows = logRows;
       return { rows, tail: entries };
     });
+  }
+
+  /** Gives the log's rows that `read` has fetched to the first load under the same claim, and forgets them. */
+  takeLogRows(owner: string): readonly LogRow[] {
+    const { logRows } = this;
+    this.logRows = [];
+    return owner === this.options.owner ? logRows : [];
   }
 
   async readCurrentVersions(prefixes: readonly string[]): Promise<readonly StateRow[]> {

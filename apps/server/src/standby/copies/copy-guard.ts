@@ -26,7 +26,12 @@ export class CopyGuard {
 
   /** Stores that fail as `fenced` on a copy. They connect at their first load. */
   stores(claimedAs: string): Promise<Stores> {
-    return createStores(this.settings, this.logger, { claimedAs, copies: this.watch, previewEnd: this.previewEnd });
+    return createStores(this.settings, this.logger, {
+      claimedAs,
+      copies: this.watch,
+      previewEnd: this.previewEnd,
+      takePreviewedRows: () => this.preview?.takeLogRows(claimedAs) ?? [],
+    });
   }
 
   /**
