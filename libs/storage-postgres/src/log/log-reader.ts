@@ -28,8 +28,14 @@ const FIRST_PAGE_BYTES = PAGE_BYTES / 2;
 
 /** SQL for the index after which the rows of the log start, and those that are needed beyond the checkpoint. */
 const CUT = `(SELECT max(cut_index) FROM ${CHECKPOINT_TABLE})`;
+const SAVED = `(SELECT max(snapshot_index) FROM ${CHECKPOINT_TABLE})`;
+const SAVED_ROW = `(
+  SELECT first_index, last_index, last_term, checksum FROM ${BATCH_TABLE}
+  WHERE first_index > ${CUT} AND first_index <= ${SAVED} ORDER BY first_index DESC LIMIT 1) AS saved`;
 const TAIL_CUT = `greatest(${CUT}, (
-  SELECT max(first_index) - 1 FROM ${BATCH_TABLE} WHERE first_index <= (SELECT max(snapshot_index) FROM ${CHECKPOINT_TABLE})))`;
+  SELECT CASE WHEN last_index = ${SAVED} THEN last_index ELSE first_index - 1 END FROM ${SAVED_ROW}))`;
+/** Of a row that ends with the checkpoint, the tail needs only the end. Its bytes may be a large value. */
+const READ_SAVED_END = `SELECT last_term, checksum FROM ${SAVED_ROW} WHERE last_index = ${SAVED}`;
 
 /** Locks before the snapshot is taken, so that no segment is truncated between reading the log's start and its rows. */
 export const BEGIN_READING = `
@@ -62,6 +68,8 @@ type BatchColumns = {
   readonly checksum: string;
   readonly bytes: Buffer;
 };
+
+type SavedEnd = Pick<BatchColumns, 'last_term' | 'checksum'>;
 
 type StateColumns = {
   readonly epoch: string;
@@ -116,18 +124,16 @@ function leadsFromTo(rows: readonly LogRow[], from: LogTail, to: LogTail): boole
 export async function readTail(
   client: ClientBase,
 ): Promise<Pick<StoredState, 'checkpoint' | 'entries'> & { readonly logRows: readonly LogRow[] }> {
-  const [{ record: checkpoint, epoch }, [columns], page] = await together([
+  const [{ record: checkpoint, epoch }, [columns], [savedEnd], page] = await together([
     readRecord(client),
     send<StateColumns>(client, READ_STATE),
+    send<SavedEnd>(client, READ_SAVED_END),
     readFirstPage(client, TAIL_CUT),
   ]);
   const { tail } = stateFrom(columns, epoch);
   assertCheckpointInLog(checkpoint, tail);
   const base = checkpoint.meta ?? checkpoint.base;
-  const rows = new CopiedTuples(page, BATCH_TABLE);
-  const row = base.index > checkpoint.base.index && rows.next(COLUMN_COUNT) ? copiedRow(rows) : null;
-  const hasBase = row !== null && row.firstIndex <= base.index;
-  const cut = hasBase ? { lastIndex: row.firstIndex - 1, checksum: row.previousChecksum } : checkpoint.cut;
+  const cut = savedEnd === undefined ? cutBefore(page, checkpoint, base) : cutAt(savedEnd, base);
   const entries: LogEntry[] = [];
   const logRows: LogRow[] = [];
   const end = await readLog(client, { cut }, page, (logRow) => {
@@ -136,6 +142,21 @@ export async function readTail(
   });
   assertEnds(end, tail);
   return { checkpoint, entries, logRows };
+}
+
+/** Where the chain stands before the row that has `base` in its middle, which is the first of `page`. */
+function cutBefore(page: Buffer, checkpoint: CheckpointRecord, base: LogPosition): LogTail {
+  const rows = new CopiedTuples(page, BATCH_TABLE);
+  const row = base.index > checkpoint.base.index && rows.next(COLUMN_COUNT) ? copiedRow(rows) : null;
+  const hasBase = row !== null && row.firstIndex <= base.index;
+  return hasBase ? { lastIndex: row.firstIndex - 1, checksum: row.previousChecksum } : checkpoint.cut;
+}
+
+/** The next row, or else the recorded end of the log, vouches for the checksum. */
+function cutAt(columns: SavedEnd, base: LogPosition): LogTail {
+  const what = (column: string): string => `${column} of the log row up to entry ${base.index}`;
+  assertBase({ index: base.index, term: safeIntegerFrom(columns.last_term, what('last_term')) }, base);
+  return { lastIndex: base.index, checksum: safeIntegerFrom(columns.checksum, what('checksum')) };
 }
 
 /** @throws LogStoreError corrupt when the log's last rows are missing, or there are too many */
@@ -266,7 +287,7 @@ export function copiedRow(rows: CopiedTuples): LogRow {
   };
 }
 
-function assertBase({ index, term: found }: LogEntry, base: LogPosition): void {
+function assertBase({ index, term: found }: Record<'index' | 'term', number>, base: LogPosition): void {
   if (found === base.term) return;
   throw new LogStoreError('corrupt', `entry ${index} is of term ${found}, but was compacted as of term ${base.term}`);
 }
