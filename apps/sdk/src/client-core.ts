@@ -387,9 +387,9 @@ export class ClientCore {
 
   /** The state of each endpoint that was tried, to explain a time-out. */
   describeEndpoints(): string {
-    const waiting = this.#probe.isTransferring
-      ? 'a large message is still crossing the link'
-      : 'the request was not served';
+    const { lastRefusal } = this.requests;
+    const unserved = `the request was not served${lastRefusal === undefined ? '' : `: ${lastRefusal}`}`;
+    const waiting = this.#probe.isTransferring ? 'a large message is still crossing the link' : unserved;
     const state = this.#connection.isLeaderless ? LEADERLESS : `connected, but ${waiting}`;
     return this.#endpoints.describe(this.endpoint, state, this.#connection.attempts);
   }

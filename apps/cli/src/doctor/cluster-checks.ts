@@ -51,7 +51,7 @@ function endpointAction({
       ? 'Check the scheme and host in --endpoints, --ca, and the certificate of the node.'
       : 'Start the node, or correct --endpoints and the credentials.';
   if (notReady === null)
-    return 'The node runs and is ready, but gave no report. Check any proxy before it, and read its log.';
+    return 'The node runs and is ready, but gave no report. Check any proxy before it, and read its log. If a takeover is loading the store, try again afterwards.';
   if (isStandby === true) return `The process runs, but is not ready: ${notReady}. ${RESTORE_SERVICE}`;
   const advice = blamesStore(notReady)
     ? REPAIR_STORE

@@ -1,6 +1,6 @@
 import { errorBody } from '@latchkey/contracts';
 import { describe, expect, it } from 'vitest';
-import { ClientWorld, track } from '../test-support/client-world.js';
+import { ClientWorld, NODE_1, track } from '../test-support/client-world.js';
 
 const LARGE = new Uint8Array(100_000);
 
@@ -36,6 +36,16 @@ describe.each(['UNAVAILABLE', 'OVERLOADED'] as const)('a large write that the no
     },
   );
 
+  it('may also be many small ones', async () => {
+    const { world, client, state } = await refused(code);
+    const before = world.cluster.arrivals('put').length;
+    const writes = Array.from({ length: 100 }, (_, at) => client.kv.put(`k${at}`, new Uint8Array(1_000)));
+    await world.clock.advance(15_000);
+    state.isServing = true;
+    await world.finish(Promise.all(writes), 2_000);
+    expect(world.cluster.arrivals('put').length - before).toBe(2 * writes.length);
+  });
+
   it('fails at its deadline with their reason, and holds up nothing afterwards', async () => {
     const { world, client, state } = await refused(code);
     const write = track(client.kv.put('k', LARGE));
@@ -45,4 +55,26 @@ describe.each(['UNAVAILABLE', 'OVERLOADED'] as const)('a large write that the no
     state.isServing = true;
     await world.finish(client.kv.put('k', 'small'), 500);
   });
+});
+
+it('releases a lock behind a large write that is sent again, although the client is over its rate limit', async () => {
+  const world = new ClientWorld();
+  const { client } = await world.connect();
+  const lock = await world.finish(client.lock('l').acquire());
+  const throttled = errorBody('TOO_MANY', 'over the rate', { limit: 'requestRate', max: 1, retryAfterMs: 100 });
+  for (const endpoint of world.endpoints)
+    world.cluster.node(endpoint).refuse = ({ op }) => (op === 'put' || op === 'leaseInfo' ? throttled : null);
+  world.cluster.node(NODE_1).losesAnswers = true;
+  track(client.kv.put('k', LARGE));
+  await world.clock.advance(1_000);
+  world.cluster.kill(NODE_1);
+  await world.finish(lock.release(), 200);
+});
+
+it('says why a node that it has reached gives it no session', async () => {
+  const world = new ClientWorld();
+  for (const endpoint of world.endpoints)
+    world.cluster.node(endpoint).refuse = ({ op }) =>
+      op === 'status' ? null : errorBody('OVERLOADED', 'a takeover is in progress');
+  await expect(world.finish(world.makeCore().open(), 6_000)).rejects.toThrow('not served: a takeover is in progress');
 });

@@ -20,7 +20,7 @@ export class LargeRequests {
   /** Those that have been answered are dropped at the next look. */
   readonly #ids = new Set<number>();
   #firstWriteId: number | null = null;
-  /** Those whose last attempt has failed, until a node has served a probe. */
+  /** The large requests and the writes whose last attempt has failed, until a node has served a probe. */
   readonly #failed = new Set<PendingRequest>();
   #isProbing = false;
 
@@ -38,7 +38,12 @@ export class LargeRequests {
 
   /** The request must be sent again, because its node could not serve it or its connection ended. */
   failed(request: PendingRequest): void {
-    if (request.bytes >= LARGE_BYTES) this.#failed.add(request);
+    if (request.bytes >= LARGE_BYTES || request.kind === 'sessionWrite') this.#failed.add(request);
+  }
+
+  /** A probe that is over the client's rate limit must not hold up releases, which never are. */
+  stopHolding(): void {
+    this.#failed.clear();
   }
 
   /** Whether the leader is working on one. Another node would only forward it there, and a leader that cannot serve steps down. */
@@ -76,18 +81,26 @@ export class LargeRequests {
     return this.#awaitService() ? (each) => needsLeader(each) && !isSignOfLife(each.request) : null;
   }
 
-  /** Whether a probe must succeed first. A node that cannot serve would refuse each copy, several times a second. */
+  /**
+   * Whether a probe must succeed first, because the failed requests are large together. A node that cannot serve would
+   * refuse each copy, several times a second.
+   */
   #awaitService(): boolean {
-    for (const request of this.#failed) if (this.pending.get(request.id) !== request) this.#failed.delete(request);
-    if (this.#failed.size === 0) return false;
+    let bytes = 0;
+    let deadlineMs = -Infinity;
+    for (const request of this.#failed) {
+      if (request.sent || this.pending.get(request.id) !== request) this.#failed.delete(request);
+      else [bytes, deadlineMs] = [bytes + request.bytes, Math.max(deadlineMs, request.deadlineMs)];
+    }
+    if (bytes < LARGE_BYTES) return false;
     if (this.#isProbing) return true;
     this.#isProbing = true;
     const ended = (): void => {
       this.#isProbing = false;
-      this.#failed.clear();
+      this.stopHolding();
       this.flush();
     };
-    this.probe(Math.max(...Array.from(this.#failed, ({ deadlineMs }) => deadlineMs))).then(ended, ended);
+    this.probe(deadlineMs).then(ended, ended);
     return true;
   }
 

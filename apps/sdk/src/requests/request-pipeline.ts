@@ -78,6 +78,11 @@ export class RequestPipeline implements RequestPort {
     return this.#pending.all().some(({ sent }) => sent);
   }
 
+  /** The node's reason for refusing the oldest request that is still being retried. */
+  get lastRefusal(): string | undefined {
+    return this.#pending.all().find(({ lastError }) => lastError !== null)?.lastError?.message;
+  }
+
   call<Request extends ClientRequest>(
     request: ExactRequest<Request>,
     options: CallOptions = NO_OPTIONS,
@@ -239,6 +244,7 @@ export class RequestPipeline implements RequestPort {
         if (body.retry === 'onlyIfIdempotent') pending.maybeDone = true;
         if (body.code === 'UNAVAILABLE') this.#noteUnavailable(body);
         if (body.code !== 'TOO_MANY') this.#large.failed(pending);
+        else if (pending.request === SERVICE_PROBE) this.#large.stopHolding();
         if (body.code === 'TOO_MANY') this.#settledThrough = Math.max(this.#settledThrough, pending.id - 1);
         // The node has as many lock waiters as it allows, maybe for hours, and this request would keep all others out
         // of the window. It gets a new id only once this one is acknowledged. Otherwise a copy that is still in flight
