@@ -1,3 +1,4 @@
+// @module-tag posix
 import { setTimeout } from 'node:timers/promises';
 import { connect } from '@latchkey/sdk';
 import { expect, it } from 'vitest';
