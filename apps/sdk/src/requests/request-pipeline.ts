@@ -34,6 +34,8 @@ export class RequestPipeline implements RequestPort {
   readonly requestTimeoutMs: number;
   /** Successful responses that needed a leader. */
   servedCount = 0;
+  /** Why the connected node last refused a request, unless it has served one since. */
+  lastRefusal: string | undefined;
   readonly #pending = new UnansweredRequests();
   readonly startStay = (usualMs: number): Stay =>
     startStay(this.parts.clock, this.#pending, this.requestTimeoutMs, usualMs);
@@ -78,11 +80,6 @@ export class RequestPipeline implements RequestPort {
     return this.#pending.all().some(({ sent }) => sent);
   }
 
-  /** The node's reason for refusing the oldest request that is still being retried. */
-  get lastRefusal(): string | undefined {
-    return this.#pending.all().find(({ lastError }) => lastError !== null)?.lastError?.message;
-  }
-
   call<Request extends ClientRequest>(
     request: ExactRequest<Request>,
     options: CallOptions = NO_OPTIONS,
@@ -107,6 +104,7 @@ export class RequestPipeline implements RequestPort {
 
   connected(): void {
     this.#connected = true;
+    this.lastRefusal = undefined;
     this.#stay = null;
     this.#retryDelayed();
   }
@@ -164,6 +162,7 @@ export class RequestPipeline implements RequestPort {
       if (ok === 1) {
         if (needsLeader(pending)) {
           this.servedCount += 1;
+          this.lastRefusal = undefined;
           this.#stay = null;
         }
         this.#delayed.succeeded();
@@ -240,6 +239,7 @@ export class RequestPipeline implements RequestPort {
     pending.lastError = body;
     switch (decision) {
       case 'retry':
+        this.lastRefusal = body.message;
         if (body.code === 'INTERNAL') pending.internalErrors += 1;
         if (body.retry === 'onlyIfIdempotent') pending.maybeDone = true;
         if (body.code === 'UNAVAILABLE') this.#noteUnavailable(body);

@@ -50,10 +50,11 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
     await file?.save(state, contact.nowMs() - startedAtMs);
     return { ...start, first: { ...state, value }, isFromFile: false, provenAtMs: startedAtMs };
   } catch (error) {
-    // A state that was rejected has been taken from the feed. Any other first read can go on.
-    if (start.isClusterUp) feed.stop();
     // The file bridges an outage. It must not hide wrong credentials.
-    if (hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED')) throw error;
+    const isDenied = hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED');
+    // The feed goes on only behind a start from the file, and only if no state has been taken from it.
+    if (start.isClusterUp || isDenied || !(feed instanceof ResumableFeed)) feed.stop();
+    if (isDenied) throw error;
     if (saved !== null && saved.missingSecrets.length > 0)
       warnOnce(
         'LATCHKEY_LAST_KNOWN_GOOD',
