@@ -16,7 +16,7 @@ export class Judge {
     this.#options = options;
   }
 
-  ask(request) {
+  ask(request, timeoutMs = this.#options.timeoutMs) {
     const child = (this.#child ??= this.#start());
     return new Promise((resolve) => {
       const end = (verdict) => {
@@ -26,7 +26,7 @@ export class Judge {
       };
       const onExit = (_, signal) =>
         end({ state: 'unclear', detail: signal === 'SIGKILL' ? 'no result in time' : this.#stderr });
-      const timer = setTimeout(this.#kill, this.#options.timeoutMs);
+      const timer = setTimeout(this.#kill, timeoutMs);
       child.on('message', end).on('exit', onExit).send(request);
     });
   }

@@ -1,0 +1,5 @@
+sources:
+  - libs/node-service/src/lessor/
+tests:
+  - libs/node-service/src/lessor/
+accepted: {}
