@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Workload } from './clients/workload.js';
+import { DuplicateProcesses } from './faults/duplicate-processes.js';
 import { planFor } from './plan.js';
+import { Random } from './world/random.js';
 import { World } from './world/world.js';
 
 const SETTLE_MS = 2_000;
@@ -49,5 +51,55 @@ describe('two processes of one of three voters, each in a majority', () => {
     await world.runUntil(world.nowMs + OVERLAP_MS);
     expect(world.violation).toBeNull();
     expect(world.committed.committedIndex).toBeGreaterThan(committedIndex + 10);
+  });
+});
+
+/** Returns how often a follower empties its store, if it must rejoin while the other follower still reaches its old process. */
+async function rejoinsBesideOldProcess(prepare: (world: World) => unknown): Promise<number> {
+  const plan = planFor({ seed: 1, profile: 'duplicates' });
+  let resetCount = 0;
+  const world = new World(
+    { ...plan, faults: {}, spareCount: 1, electionTimeoutMs: 300, heartbeatIntervalMs: 60 },
+    ({ what }) => (resetCount += Number(what === 'store reset')),
+  );
+  prepare(world);
+  const pass = () => world.runUntil(world.nowMs + OVERLAP_MS);
+  const members = world.nodes.slice(0, 3);
+  for (const node of members) node.start();
+  await pass();
+  const leader = members.find(({ incarnation }) => incarnation?.isLeader === true) ?? expect.fail('no leader');
+  const node = members.find((each) => each !== leader) ?? expect.fail('no follower');
+  const old = node.incarnation ?? expect.fail('no process');
+  old.access.cutUntilMs = Infinity;
+  node.disk.image.damageAtRandom(new Random(1, 'damage'));
+  node.startReplacement();
+  await world.runUntil(world.nowMs + 100);
+  world.network.redirect(node.id, old.process, leader.id);
+  await pass();
+  node.killReplaced();
+  await pass();
+
+  // A peer's objection counts only if it knows a later membership.
+  node.crash({ peersLearn: true });
+  const spare = world.nodes.at(-1) ?? expect.fail('no spare');
+  void leader.incarnation?.replica.changeMembership({ type: 'addLearner', node: spare.id, address: null });
+  await pass();
+  node.start();
+  await pass();
+  await pass();
+  expect(world.violation).toBeNull();
+  expect(world.committed.membership.voters).toContain(node.id);
+  expect(node.appliedIndex).toBe(world.committed.committedIndex);
+  return resetCount;
+}
+
+/** That page states this limit too. */
+describe('a node that rejoins while its old process runs', () => {
+  it('rejoins again after its next start, and loses nothing, if that process stays connected', async () => {
+    expect(await rejoinsBesideOldProcess(() => undefined)).toBe(2);
+  });
+
+  it('rejoins once under the random fault, which disconnects that process', async () => {
+    expect(await rejoinsBesideOldProcess((world) => new DuplicateProcesses(world, new Random(1, 'unused')))).toBe(1);
   });
 });

@@ -1,4 +1,4 @@
-import type { Term } from '@latchkey/raft';
+import type { NodeId, Term } from '@latchkey/raft';
 import type { Incarnation } from '../node/incarnation.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
 import type { Random } from '../world/random.js';
@@ -17,6 +17,7 @@ export class DuplicateProcesses {
     private readonly random: Random,
   ) {
     if (world.plan.faults.twoMajorities === undefined) world.onElected = (term) => this.preventTwoMajorities(term);
+    world.onStoreReset = (id) => this.preventSecondRejoin(id);
   }
 
   strike(): void {
@@ -48,6 +49,13 @@ export class DuplicateProcesses {
     for (const node of this.world.nodes) {
       for (const old of node.replaced) if (old.access.isFenced && old.term < electedTerm) this.cutFromVoters(node, old);
     }
+  }
+
+  /** Keeps to the other limit there: once a node rejoins, its replaced processes reach no peer. */
+  private preventSecondRejoin(id: NodeId): void {
+    const { nodes, network } = this.world;
+    for (const { process } of nodes.find((node) => node.id === id)?.replaced ?? [])
+      for (const peer of nodes) network.redirect(id, process, peer.id);
   }
 
   private cutFromVoters(node: SimulatedNode, { replica, process }: Incarnation): void {

@@ -52,6 +52,8 @@ export class World implements NodeWatcher {
   onCommitted: (result: ApplyResult, state: StateReader, term: Term) => void = () => undefined;
   /** Called when a process wins an election. */
   onElected: (term: Term) => void = () => undefined;
+  /** Called when a node empties its store in order to rejoin. */
+  onStoreReset: (node: NodeId) => void = () => undefined;
   /** Called when a call of the SDK fails, or a client loses its session. */
   onClientFailed: (client: string, code: string) => void = () => undefined;
   /** The sessions and locks that clients believe they hold, for the invariants to check. */
@@ -216,6 +218,7 @@ export class World implements NodeWatcher {
   /** A node may reset its store only after it has stopped being a voter (FAILURE-MODES 32). */
   storeReset(node: WatchedNode): void {
     this.note(node, 'store reset');
+    this.onStoreReset(node.id);
     if (!voterSetsOf(this.committed.membership).some((voters) => voters.includes(node.id))) return;
     this.violate({ invariant: 'silentWhenLost', message: `${node.id} gives up its history, and has a vote` });
   }
