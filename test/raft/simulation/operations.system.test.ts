@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { OPERATIONS } from '@latchkey/contracts';
 import { reportOf, simulate } from '../../simulator/index.js';
+import { reach } from './reach.js';
 
 /** The test stops at the first seed by which every operation was used. */
 const MAX_SEEDS = 8;
@@ -27,6 +28,9 @@ describe('the simulated workload', () => {
     }
     expect(revocations).toBeGreaterThanOrEqual(10);
   });
+
+  it('sends large values over narrow links', () =>
+    reach([{ profile: 'calm', seconds: 5, including: ['narrowLinks'] }], ['large value written']));
 
   it.for([2, 3, 4])('keeps every guarantee when entries take several turns to apply, seed %i', async (seed) => {
     const including = ['tinySteps', 'slowNode', 'smallCheckpoints', 'compaction', 'writeError', 'isolate'] as const;

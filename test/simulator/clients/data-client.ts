@@ -23,7 +23,7 @@ export class DataClient {
   constructor(
     private readonly context: ClientWorld,
     readonly sdk: SdkClient,
-    private readonly options: DataClientOptions,
+    readonly options: DataClientOptions,
   ) {}
 
   async run(isOver: () => boolean): Promise<void> {

@@ -5,4 +5,5 @@ export function bytesOf(text: string): Uint8Array {
   return bytes;
 }
 
-export const textOf = (bytes: Uint8Array): string => String.fromCharCode(...bytes);
+export const textOf = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');

@@ -1,5 +1,6 @@
 import { encodeCommandBatch, revision } from '@latchkey/state-machine';
 import { DEFAULT_REQUEST_TIMEOUT_MS } from '../../../apps/sdk/src/connect-options.js';
+import { bandwidthOf } from '../faults/network-faults.js';
 import { Fleet } from '../fleet/fleet.js';
 import type { NewClient } from '../fleet/fleet-world.js';
 import type { ClientBeliefs, LockBelief, SessionBelief } from '../invariants/client-beliefs.js';
@@ -17,6 +18,7 @@ import { ClientNetwork } from './client-network.js';
 import { DataClient } from './data-client.js';
 import { FreshReader } from './fresh-reader.js';
 import { HistoryRecorder } from './history-recorder.js';
+import { LargeWriter } from './large-writer.js';
 import { LockClient } from './lock-client.js';
 import { Prober } from './prober.js';
 import { SdkClient, type ClientWorld, type SdkClientOptions } from './sdk-client.js';
@@ -40,6 +42,7 @@ const TIMED_CLIENTS = [
   [802, 803],
   [804, 805],
 ];
+const LARGE_WRITER = 850;
 const FIRST_WATCHER = 900;
 const FIRST_PROBER = 1_000;
 const CALM = { loss: 0, late: 0 };
@@ -67,7 +70,7 @@ export class Workload implements ClientBeliefs {
     const { plan } = world;
     const { clientDuplicate = 0, drop = 0 } = plan.faults;
     this.rates = new Random(plan.seed, 'client clocks');
-    const rates = { late: clientDuplicate / 4, loss: CLIENT_LOSS_MAX * drop };
+    const rates = { late: clientDuplicate / 4, loss: CLIENT_LOSS_MAX * drop, ...bandwidthOf(plan, 'clients') };
     const network = new ClientNetwork({
       queue: world.queue,
       random: new Random(plan.seed, 'client network'),
@@ -121,6 +124,7 @@ export class Workload implements ClientBeliefs {
   begin(): void {
     const isOver = (): boolean => this.isOver;
     const reader = new FreshReader(this.context);
+    const { burst, narrowLinks } = this.world.plan.faults;
     for (const client of [
       ...this.dataClients,
       ...this.lockClients,
@@ -131,13 +135,13 @@ export class Workload implements ClientBeliefs {
       ...(this.group === null ? [] : [this.group]),
       ...(this.jobs === null ? [] : [this.jobs]),
       ...(hasOnlyJobs(this.world.plan) ? [] : [reader]),
+      ...(narrowLinks === undefined ? [] : [new LargeWriter(this.context, this.dataClient(LARGE_WRITER), narrowLinks)]),
     ]) {
       this.runningCount += 1;
       void client.run(isOver).then(() => {
         this.runningCount -= 1;
       });
     }
-    const { burst } = this.world.plan.faults;
     if (burst !== undefined) void new Bursts(this.context, this.history, burst).run(isOver);
     if (this.world.plan.faults.compaction !== undefined) void this.compact();
   }

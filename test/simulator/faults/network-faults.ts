@@ -1,7 +1,8 @@
+import { NARROW_LINK_BYTES_PER_SECOND } from '@latchkey/bytes';
 import type { NodeId } from '@latchkey/raft';
 import type { LossNotice } from '../network/simulated-network.js';
-import type { FaultClass } from '../plan.js';
-import type { Random } from '../world/random.js';
+import type { FaultClass, SimulationPlan } from '../plan.js';
+import { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 
 const MAX_DROP_RATE = 0.3;
@@ -9,6 +10,13 @@ const MAX_DUPLICATE_RATE = 0.5;
 const MAX_MEAN_DELAY_MS = 100;
 const SLOW_SHARE = 0.1;
 const FLAP_TIMES_MAX = 10;
+
+/** Limits the bandwidth of these links in some of the runs that have `narrowLinks`. */
+export function bandwidthOf({ seed, faults }: SimulationPlan, links: 'peers' | 'clients'): { bytesPerMs?: number } {
+  const narrow = new Random(seed, 'narrow links').pick(['peers', 'clients', 'both']);
+  const isNarrow = faults.narrowLinks !== undefined && (narrow === links || narrow === 'both');
+  return isNarrow ? { bytesPerMs: NARROW_LINK_BYTES_PER_SECOND / 1_000 } : {};
+}
 
 /** Sets how the network behaves for the whole phase. */
 export function applyNetworkBehaviour(world: World, random: Random): void {
@@ -19,6 +27,7 @@ export function applyNetworkBehaviour(world: World, random: Random): void {
   const slowMs = (): number => (isBimodal ? (random.chance(SLOW_SHARE) ? 10 * meanMs : 0) : random.exponential(meanMs));
   world.behaviour = {
     ...calm,
+    ...bandwidthOf(world.plan, 'peers'),
     latencyMs: delay === undefined ? calm.latencyMs : () => calm.latencyMs() + slowMs(),
     dropRate: MAX_DROP_RATE * (drop ?? 0),
     duplicateRate: MAX_DUPLICATE_RATE * (duplicate ?? 0),

@@ -1,3 +1,4 @@
+import { textOf } from '../clients/text-bytes.js';
 import type { AppliedFact, Invariant, Report } from './invariant.js';
 
 /** Clients write under this prefix, every value once. */
@@ -18,7 +19,7 @@ export class EffectOnce implements Invariant {
     for (const { events } of result.revisions) {
       for (const event of events) {
         if (event.type !== 'put' || !event.record.key.startsWith(UNIQUE_VALUES_PREFIX)) continue;
-        const value = String.fromCharCode(...event.record.value);
+        const value = textOf(event.record.value);
         const before = this.writtenAt.get(value);
         if (before !== undefined) {
           this.report(`${value} was written at revision ${before} and again at ${event.record.modRevision}`);
