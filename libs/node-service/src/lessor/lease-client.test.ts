@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { leaseId } from '@latchkey/state-machine';
+import { leaseId, type LeaseChange } from '@latchkey/state-machine';
 import { NO_LEADER } from './test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { BUSY_RENEWALS, LeaseClient } from './lease-client.js';
+import { BUSY_RENEWALS, LeaseClient, type LeaseClientOptions } from './lease-client.js';
+import { MAX_LEASES_PER_QUESTION } from './lessor-handler.js';
 import type { RenewAnswer } from './lessor.js';
 import { remainingMsOf } from './remaining-ms.js';
 
@@ -13,7 +14,10 @@ const TTL_MS = 1_000;
 const JOURNEY_MS = 40;
 const GATHER_MS = 10;
 
-function world(answerTo: (leaseIds: readonly string[]) => readonly RenewAnswer[] | Error) {
+function world(
+  answerTo: (leaseIds: readonly string[]) => readonly RenewAnswer[] | Error,
+  options: Partial<LeaseClientOptions> = {},
+) {
   const clock = new VirtualClock();
   const questions: { type: string; leaseIds: string[] }[] = [];
   const applied = new Set<string>();
@@ -34,8 +38,12 @@ function world(answerTo: (leaseIds: readonly string[]) => readonly RenewAnswer[]
       if (answers instanceof Error) throw answers;
       return new TextEncoder().encode(JSON.stringify(answers));
     },
+    ...options,
   });
-  return { clock, client, questions, applied, backlog };
+  const apply = (change: LeaseChange): void =>
+    client.applied({ outcomes: [], revisions: [], grants: [], leaseChanges: [change] });
+  const sizes = (): number[] => questions.map(({ leaseIds }) => leaseIds.length);
+  return { clock, client, questions, applied, backlog, apply, sizes };
 }
 
 const full: RenewAnswer = { ttlMs: TTL_MS, remainingMs: TTL_MS };
@@ -148,4 +156,142 @@ it('sends gathered renewals when the least patient one is due', async () => {
   expect(questions).toMatchObject([{ leaseIds: [PATIENT, LEASE, PATIENT] }]);
   await clock.advance(10 * GATHER_MS);
   expect(questions).toHaveLength(1);
+});
+
+const allFull = (ids: readonly string[]): RenewAnswer[] => ids.map(() => full);
+const manyIds = (length: number) => Array.from({ length }, (_, index) => leaseId(String(index + 1).padStart(16, '0')));
+const RETIMED: LeaseChange = { type: 'retimed', leaseId: LEASE, ttlMs: 200 };
+
+describe('the time that a lease is known to have left', () => {
+  it('is kept for each lease, and is unknown from the moment at which it runs out', async () => {
+    const { clock, client } = world(allFull);
+    client.granted(LEASE, TTL_MS, 0);
+    client.granted(OTHER, 2 * TTL_MS, 0);
+    expect(client.knownRemainingMs(LEASE)).toBe(TTL_MS);
+    await clock.advance(TTL_MS);
+    expect([client.knownRemainingMs(LEASE), client.knownRemainingMs(OTHER)]).toEqual([null, TTL_MS]);
+  });
+
+  it.each<readonly [LeaseChange, number | null]>([
+    [RETIMED, null],
+    [{ type: 'renewed', leaseId: LEASE }, TTL_MS],
+    [{ type: 'checkpointed', leaseId: LEASE, remainingTtlMs: TTL_MS }, TTL_MS],
+  ])('after %j is %j', (change, remainingMs) => {
+    const { client, apply } = world(allFull);
+    client.granted(LEASE, TTL_MS, 0);
+    apply(change);
+    expect(client.knownRemainingMs(LEASE)).toBe(remainingMs);
+  });
+
+  it.each<readonly [LeaseChange, number, number | null]>([
+    [RETIMED, 0, null],
+    [RETIMED, 1, null],
+    [{ type: 'ended', leaseId: OTHER, reason: 'revoked' }, 1, TTL_MS - JOURNEY_MS],
+  ])('with %j applied %i ms after the request, is %j', async (change, afterMs, remainingMs) => {
+    const { clock, client, applied, apply } = world(allFull);
+    applied.add(LEASE);
+    void client.renew(LEASE);
+    await clock.advance(afterMs);
+    apply(change);
+    await clock.advance(JOURNEY_MS - afterMs);
+    expect(client.knownRemainingMs(LEASE)).toBe(remainingMs);
+  });
+
+  it('comes from the leader if nothing is known, and is 0 for a lease that is gone', async () => {
+    const { clock, client, applied } = world(allFull);
+    applied.add(LEASE);
+    const times = Promise.all([LEASE, OTHER].map(async (id) => remainingMsOf(client, id)));
+    await clock.advance(JOURNEY_MS);
+    expect(await times).toEqual([TTL_MS - JOURNEY_MS, 0]);
+  });
+
+  it('does not hide an unexpected error', async () => {
+    const { client } = world(allFull, { askLeader: () => Promise.reject(new TypeError('a bug')) });
+    await expect(remainingMsOf(client, LEASE)).rejects.toThrow('a bug');
+  });
+});
+
+describe('a renewal', () => {
+  it('of a lease that this node has needs no read barrier', async () => {
+    const { clock, client } = world(allFull, { lives: () => true, readBarrier: () => Promise.reject(NO_LEADER) });
+    const [renewed] = await Promise.all([client.renew(LEASE), clock.advance(JOURNEY_MS)]);
+    expect(renewed).toMatchObject({ ttlMs: TTL_MS });
+  });
+
+  it('is repeated until the leader has applied the TTL that this node has', async () => {
+    const ttls = [5 * TTL_MS, TTL_MS];
+    const { clock, client } = world(() => [{ ttlMs: ttls.shift() ?? 0, remainingMs: TTL_MS }], { lives: () => true });
+    const [renewed] = await Promise.all([client.renew(LEASE, () => TTL_MS), clock.advance(TTL_MS)]);
+    expect(renewed).toMatchObject({ ttlMs: TTL_MS });
+  });
+
+  it('fails as safe to retry after 50 requests that decide nothing', async () => {
+    const { clock, client, questions } = world(() => ['ending']);
+    const renewal = client.renew(LEASE).catch((error: unknown) => error);
+    await clock.advance(4 * TTL_MS);
+    expect(questions).toHaveLength(50);
+    expect(await renewal).toMatchObject({ code: 'NO_LEADER' });
+  });
+
+  it.each([
+    [MAX_LEASES_PER_QUESTION, [MAX_LEASES_PER_QUESTION]],
+    [MAX_LEASES_PER_QUESTION + 1, [MAX_LEASES_PER_QUESTION, 1]],
+  ])('among %i is by default sent when the turn ends, in requests of %j', async (count, expected) => {
+    const { clock, client, sizes } = world(allFull, { busyGatherMs: undefined });
+    for (let index = 0; index < count; index += 1) void client.renew(LEASE);
+    await clock.settle();
+    expect(sizes()).toEqual(expected);
+  });
+
+  it.each([
+    [BUSY_RENEWALS, 100, false],
+    [BUSY_RENEWALS + 1, 199, true],
+    [BUSY_RENEWALS + 1, 200, false],
+  ])('that follows %i others by %i ms waits for more: %j', async (count, afterMs, waits) => {
+    const { clock, client, sizes } = world(allFull, { lives: () => true });
+    for (let index = 0; index < count; index += 1) void client.renew(LEASE);
+    await clock.advance(afterMs);
+    void client.renew(LEASE);
+    await clock.settle();
+    expect(sizes()).toEqual(waits ? [count] : [count, 1]);
+  });
+});
+
+describe('queries for the remaining time', () => {
+  it('of timed holds share one request in each turn, and renew nothing', async () => {
+    const { clock, client, questions, applied } = world(allFull);
+    applied.add(LEASE);
+    const ask = (id = LEASE) => client.askRemainingOfHold(id, () => TTL_MS);
+    const first = Promise.all([ask(), ask(OTHER)]);
+    await clock.settle();
+    const second = ask();
+    await clock.advance(JOURNEY_MS);
+    expect(questions).toEqual([
+      { type: 'remaining', leaseIds: [LEASE, OTHER] },
+      { type: 'remaining', leaseIds: [LEASE] },
+    ]);
+    const left = { ttlMs: TTL_MS, remainingMs: TTL_MS - JOURNEY_MS };
+    expect([await first, await second]).toEqual([[left, null], left]);
+  });
+
+  it.each([
+    [0, []],
+    [MAX_LEASES_PER_QUESTION + 1, [MAX_LEASES_PER_QUESTION, 1]],
+  ])('of %i leases for display go in requests of %j', async (count, expected) => {
+    const { clock, client, sizes } = world((ids) => ids.map((id) => ({ ttlMs: 9_000, remainingMs: Number(id) + 0.5 })));
+    const ids = manyIds(count);
+    const times = client.askRemainingOfAll(ids);
+    await clock.advance(TTL_MS);
+    expect(sizes()).toEqual(expected);
+    expect([...(await times)].join()).toBe(ids.map((id) => [id, Number(id)]).join());
+  });
+
+  it('for display ask again about the first 16 leases that the leader is unsure of', async () => {
+    const { clock, client, applied } = world((ids) =>
+      ids.map((id) => (id === LEASE || (id === OTHER && ids.length === 1) ? full : 'gone')),
+    );
+    applied.add(LEASE).add(OTHER);
+    const [times] = await Promise.all([client.askRemainingOfAll(manyIds(20)), clock.advance(TTL_MS)]);
+    expect([...times.values()]).toEqual([TTL_MS, TTL_MS - JOURNEY_MS, ...Array(15).fill(0)]);
+  });
 });

@@ -1,5 +1,6 @@
+import { WORK_PER_STEP } from '@latchkey/scheduler';
 import { leaseId, type Command } from '@latchkey/state-machine';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { LEASE, TTL_MS, world } from './test-support/lessor-world.js';
 import { OUTCOME_UNKNOWN, OVERLOADED } from './test-support/local-log.js';
 
@@ -62,6 +63,67 @@ it('checkpoints each live lease once, also if they need two entries', async () =
   log.onApply(({ outcomes }) => sizes.push(outcomes.length));
   await clock.advance(TTL_MS / 2);
   expect(sizes).toEqual([512, 1]);
+});
+
+it('looks at no more leases in one turn than a step allows', async () => {
+  const { clock, log } = leading();
+  const ids = Array.from({ length: WORK_PER_STEP }, (_, index) => leaseId(String(index + 2).padStart(16, '0')));
+  log.apply(ids.map((id): Command => ({ type: 'leaseGrant', leaseId: id, ttlMs: TTL_MS })));
+  await clock.advance(TTL_MS / 2);
+  expect(log.proposed.length).toBe(WORK_PER_STEP);
+  await clock.advance(1);
+  expect(log.proposed.length).toBe(WORK_PER_STEP + 1);
+});
+
+it('has no timer while it counts no lease', async () => {
+  const { clock, lives } = leading(500);
+  await clock.advance(500);
+  expect([lives(), clock.armedTimerCount]).toEqual([false, 0]);
+});
+
+it('leaves an unexpected error uncaught, so that a bug does not pass for a lost leadership', async () => {
+  const listeners = process.listeners('unhandledRejection');
+  const uncaught: unknown[] = [];
+  process.removeAllListeners('unhandledRejection').on('unhandledRejection', (error) => uncaught.push(error));
+  onTestFinished(() => {
+    process.removeAllListeners('unhandledRejection');
+    for (const listener of listeners) process.on('unhandledRejection', listener);
+  });
+  const { clock, quorum } = leading(500);
+  const bug = new TypeError('a bug');
+  quorum.whileAsked = () => {
+    throw bug;
+  };
+  await clock.advance(500);
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(uncaught).toEqual([bug]);
+});
+
+describe('the time of an expiry', () => {
+  it('is not put off by entries that come faster than the shortest timer', async () => {
+    const { clock, log, grant, lives } = leading(500);
+    grant(OTHER);
+    await clock.advance(499);
+    for (let count = 0; count < 6; count += 1) {
+      await clock.advance(0.5);
+      log.apply([{ type: 'leaseRenew', leaseId: OTHER }]);
+    }
+    expect(lives()).toBe(false);
+  });
+
+  it.each([
+    ['before', 100],
+    ['after', 950],
+  ])('is moved by a new TTL %s the deadline, and the expiry is proposed once', async (_, atMs) => {
+    const { clock, log, quorum } = leading(900);
+    quorum.isReachable = false;
+    await clock.advance(atMs);
+    log.apply([retime(200)]);
+    await clock.advance(1_200 - atMs);
+    quorum.isReachable = true;
+    await clock.advance(100);
+    expect(log.proposed.map(({ type }) => type)).toEqual(['leaseExpire']);
+  });
 });
 
 describe('an expiry', () => {
