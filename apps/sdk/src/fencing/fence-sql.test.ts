@@ -12,6 +12,19 @@ describe('fenceSql', () => {
     'refuses the resource of %j',
     (fence) => expect(() => fenceSql(fence as Fence)).toThrow('resource must be a string'),
   );
+
+  it.each([
+    [{ resource: 42, token: 1 }, 'resource', 'without NUL characters'],
+    [{ resource: 'a', token: -1 }, 'token', 'not -1'],
+    [{ resource: 'a', token: 'secret' }, 'token', 'not of type string'],
+  ])('names the wrong field of %j', (fence, field, end) => {
+    const error = expect.objectContaining({ field, message: expect.stringMatching(`${end}$`) });
+    expect(() => fenceSql(fence as Fence)).toThrow(error);
+  });
+
+  it('puts the resource in hex, and the token, into one block', () => {
+    expect(fenceSql({ resource: "'?", token: 0 })).toMatch(/^DO '.*VALUES \(convert_from\(decode\(''273f''.*, 0\)/s);
+  });
 });
 
 describe('isStaleFencingToken', () => {

@@ -1,0 +1,155 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { catchWarnings, FakeClient, FakePool, FakePostgres, FENCE, planned } from '../test-support/fake-postgres.js';
+import { FakeDataSource, repositoryOf } from '../test-support/fake-typeorm.js';
+import { connectionSource } from './connections.js';
+import { fencedWrite, StaleFencingTokenError } from './fence-guard.js';
+import type { SqlRunner } from './sql-runner.js';
+
+const warnings = catchWarnings();
+let database: FakePostgres;
+let pool: FakePool;
+beforeEach(() => void (pool = new FakePool((database = new FakePostgres()))));
+
+const write = (sql: SqlRunner) => sql.query('WRITE');
+const newRunner = () => new FakeDataSource(pool).createQueryRunner();
+
+const POOLS = Object.entries<() => SqlRunner>({
+  'a pg pool': () => pool,
+  'a DataSource': () => new FakeDataSource(pool),
+  'an EntityManager of TypeORM 0.3': () => new FakeDataSource(pool, 'connection').manager,
+  'a Repository': () => repositoryOf(new FakeDataSource(pool).manager),
+});
+const CONNECTIONS = Object.entries<() => SqlRunner>({
+  'a pg client': () => new FakeClient(database),
+  'a QueryRunner': newRunner,
+  'the manager of a QueryRunner': () => newRunner().manager,
+});
+
+describe.each([...POOLS, ...CONNECTIONS])('a fenced write on %s', (_, source) => {
+  it('asks only for the id and the state of its transaction', async () => {
+    expect(await fencedWrite(source(), FENCE, (sql) => write(sql).then(() => 'result'))).toBe('result');
+    expect(database.log).toEqual(['BEGIN', 'FENCE', 'id?', 'WRITE', 'state?', 'COMMIT']);
+    expect([database.states, warnings()]).toEqual([['committed'], []]);
+  });
+
+  it('rolls back with the error of the callback', async () => {
+    await expect(fencedWrite(source(), FENCE, (sql) => write(sql).then(planned))).rejects.toThrow('planned');
+    expect([database.commands, warnings()]).toEqual(['BEGIN, FENCE, WRITE, ROLLBACK', []]);
+  });
+
+  it.each([
+    [write, /^BEGIN, FENCE, SAVEPOINT (\w+), FENCE, MARK, WRITE, RELEASE SAVEPOINT \1, COMMIT$/],
+    [
+      (_sql: SqlRunner) => planned(),
+      /^BEGIN, FENCE, SAVEPOINT (\w+), FENCE, MARK, ROLLBACK TO SAVEPOINT \1, .*COMMIT$/,
+    ],
+  ])('runs a nested call for its resource in a savepoint (%#)', async (inner, commands) => {
+    const sql = source();
+    await fencedWrite(sql, FENCE, (_sql) => fencedWrite(sql, FENCE, inner).catch(() => undefined));
+    expect(database.commands).toMatch(commands);
+  });
+});
+
+describe.each(POOLS)('a connection from %s', (_, source) => {
+  it('goes back once, with no listener left on it', async () => {
+    const sql = source();
+    await fencedWrite(sql, FENCE, (_sql) => fencedWrite(sql, FENCE, write));
+    const listeners = pool.clients.flatMap((client) => [...client.eventNames(), ...client.connection.eventNames()]);
+    expect([pool.releases, listeners]).toEqual([[false], []]);
+  });
+
+  it('sends no statement of an overtaken holder after the callback has committed', async () => {
+    const writing = fencedWrite(source(), FENCE, async (sql) => {
+      await sql.query('COMMIT AND CHAIN');
+      database.overtake();
+      await write(sql);
+    });
+    await expect(writing).rejects.toThrow(StaleFencingTokenError);
+    expect(database.log).not.toContain('WRITE');
+  });
+
+  it.each([0, 1])('is needed by others if the pool has waiters (%i)', (waitingCount) => {
+    pool.waitingCount = waitingCount;
+    expect(Object(connectionSource(source())).hasWaiters()).toBe(waitingCount > 0);
+  });
+});
+
+describe('with pg', () => {
+  it('the loss of a connection is no uncaught error', async () => {
+    const lose = (_sql: SqlRunner) => Promise.resolve(pool.clients[0]?.emit('error', new Error('lost')));
+    await expect(fencedWrite(pool, FENCE, lose)).resolves.toBe(true);
+  });
+
+  it('an open transaction of the caller is committed, with a warning', async () => {
+    const client = new FakeClient(database);
+    await client.query('BEGIN');
+    await fencedWrite(client, FENCE, write);
+    expect([database.commands, warnings()]).toEqual([
+      'BEGIN, BEGIN, FENCE, MARK, WRITE, COMMIT',
+      ['FENCE_IN_TRANSACTION'],
+    ]);
+  });
+
+  it.each([
+    ['a count of connections', () => ({ totalCount: 1 })],
+    ['repositories', () => ({ getRepository: () => undefined })],
+    ['a DataSource', () => ({ dataSource: new FakeDataSource(pool) })],
+  ])('an object that only has %s is one connection', (_, members) => {
+    const sql = { query: planned, ...members() };
+    expect(connectionSource(sql)).toMatchObject({ sql, isAssumed: true });
+  });
+});
+
+describe('with TypeORM', () => {
+  it('the callback gets the QueryRunner that was passed, and otherwise the manager', async () => {
+    const runner = newRunner();
+    const given = (sql: SqlRunner) => fencedWrite(sql, FENCE, (client) => Promise.resolve(client));
+    expect(await given(runner)).toBe(runner);
+    expect(await given(repositoryOf(runner.manager))).toBe(runner.manager);
+  });
+
+  it('a driver may lack a count of waiters, and access to its client', async () => {
+    const dataSource = new FakeDataSource(pool);
+    const runner = Object.assign(dataSource.createQueryRunner(), { connect: undefined });
+    Object.assign(dataSource, { driver: {}, createQueryRunner: () => runner });
+    expect(Object(connectionSource(dataSource)).hasWaiters()).toBe(true);
+    await fencedWrite(dataSource, FENCE, write);
+    expect(database.states).toEqual(['committed']);
+  });
+
+  it.each([
+    [0, 'BEGIN, ROLLBACK'],
+    [1, 'BEGIN, SAVEPOINT typeorm_1'],
+  ])('a failed start inside %i transactions rolls back only one of its own', async (depth, commands) => {
+    const runner = newRunner();
+    if (depth > 0) await runner.startTransaction();
+    runner.afterStart = planned;
+    database.script['ROLLBACK'] = () => Promise.reject(new Error('gone'));
+    await expect(fencedWrite(runner, FENCE, write)).rejects.toThrow('planned');
+    expect(database.commands).toBe(commands);
+  });
+
+  it('a savepoint that the callback left open does not take the place of the commit', async () => {
+    await fencedWrite(newRunner(), FENCE, (runner) => runner.startTransaction());
+    expect(database.commands).toBe('BEGIN, FENCE, SAVEPOINT typeorm_1, RELEASE SAVEPOINT typeorm_1, COMMIT');
+  });
+
+  it('a savepoint that Postgres lacks leaves no transaction open', async () => {
+    const runner = newRunner();
+    const writing = fencedWrite(runner, FENCE, async (sql) => {
+      await sql.startTransaction();
+      await sql.query('RELEASE SAVEPOINT typeorm_1');
+      await planned();
+    });
+    await expect(writing).rejects.toThrow('planned');
+    expect(database.states).toEqual(['aborted']);
+  });
+
+  it("a savepoint that cannot be rolled back does not end the caller's transaction", async () => {
+    const runner = newRunner();
+    await runner.startTransaction();
+    database.script['ROLLBACK TO SAVEPOINT typeorm_1'] = planned;
+    await expect(fencedWrite(runner, FENCE, (_sql) => planned())).rejects.toThrow('planned');
+    expect([database.states, runner.isTransactionActive]).toEqual([['in progress'], true]);
+  });
+});

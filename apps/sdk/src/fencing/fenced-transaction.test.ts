@@ -1,0 +1,146 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import {
+  catchWarnings,
+  FakeClient,
+  FakePool,
+  FakePostgres,
+  FENCE,
+  planned,
+  selected,
+} from '../test-support/fake-postgres.js';
+import { fencedWrite, guardFence, StaleFencingTokenError } from './fence-guard.js';
+import type { SqlRunner } from './sql-runner.js';
+
+const warnings = catchWarnings();
+let database: FakePostgres;
+let pool: FakePool;
+let client: FakeClient;
+beforeEach(() => {
+  database = new FakePostgres();
+  [pool, client] = [new FakePool(database), new FakeClient(database)];
+});
+
+const write = (sql: SqlRunner) => sql.query('WRITE');
+
+describe("a pool's connection", () => {
+  it.each([
+    [['BEGIN'], true],
+    [['FENCE'], false],
+    [['WRITE'], false],
+    [['state?'], false],
+    [['COMMIT'], false],
+    [['WRITE', 'state?'], false],
+    [['WRITE', 'ROLLBACK'], true],
+  ])('is released after a failure of %j, as broken: %s', async (statements, isBroken) => {
+    for (const name of statements) database.script[name] = () => Promise.reject(new Error(name));
+    await expect(fencedWrite(pool, FENCE, write)).rejects.toThrow(statements[0]);
+    expect(pool.releases).toEqual([isBroken]);
+    expect(database.states).not.toContain('committed');
+  });
+
+  it('takes no statement after the callback', async () => {
+    const lent = await fencedWrite(pool as SqlRunner, FENCE, (sql) => Promise.resolve(sql));
+    await pool.clients[0]?.query('BEGIN');
+    await expect(write(lent)).rejects.toThrow('has ended');
+  });
+});
+
+describe('a callback that ends the transaction', () => {
+  it('fails after its rollback', async () => {
+    await expect(fencedWrite(client, FENCE, (sql) => sql.query('ROLLBACK'))).rejects.toThrow('was rolled back');
+  });
+
+  it('gets a warning and a second check after its commit', async () => {
+    await fencedWrite(client, FENCE, (sql) => sql.query('COMMIT'));
+    expect([database.commands, warnings()]).toEqual([
+      'BEGIN, FENCE, COMMIT, FENCE, COMMIT',
+      ['FENCE_OUTSIDE_TRANSACTION'],
+    ]);
+  });
+
+  it('fails if it was overtaken since, even if the caller has a new token by then', async () => {
+    const reused = { ...FENCE };
+    const writing = fencedWrite(client, reused, async (sql) => {
+      await sql.query('COMMIT');
+      database.overtake();
+      reused.token += 2;
+    });
+    await expect(writing).rejects.toThrow(StaleFencingTokenError);
+  });
+
+  it.each(['COMMIT', 'ROLLBACK'])('gets a warning if it throws after a %s', async (end) => {
+    await expect(fencedWrite(client, FENCE, (sql) => sql.query(end).then(planned))).rejects.toThrow('planned');
+    expect(warnings()).toEqual(['FENCE_OUTSIDE_TRANSACTION']);
+  });
+
+  it('fails if it was overtaken after a rollback to a savepoint from before the fence', async () => {
+    for (const text of ['BEGIN', 'SAVEPOINT earlier']) await client.query(text);
+    const writing = fencedWrite(client, FENCE, async (sql) => {
+      await sql.query('ROLLBACK TO SAVEPOINT earlier');
+      database.overtake();
+    });
+    await expect(writing).rejects.toThrow(StaleFencingTokenError);
+  });
+});
+
+describe('a fenced write', () => {
+  it('fails if the callback has swallowed the error of a statement', async () => {
+    const writing = fencedWrite(client, FENCE, (sql) => sql.query('FAIL').catch(() => undefined));
+    // `rejects.toThrow` would also pass for a rejection with undefined.
+    await expect(writing).rejects.toMatchObject({ message: expect.stringContaining('nothing was written') });
+    expect(database.commands).toBe('BEGIN, FENCE, FAIL, ROLLBACK');
+  });
+
+  it('fails if its transaction is open on another connection', async () => {
+    database.script['state?'] = () => selected('in progress');
+    await expect(fencedWrite(client, FENCE, write)).rejects.toThrow('several connections');
+  });
+
+  it("keeps its mark apart from a nested call's", async () => {
+    await client.query('BEGIN');
+    await fencedWrite(client, FENCE, (sql) => fencedWrite(sql, FENCE, write));
+    expect(database.log.filter((name) => name === 'FENCE')).toHaveLength(2);
+  });
+
+  it.each([
+    [write, ['WRITE', 'SELECT 1', 'FENCE', 'COMMIT']],
+    [(sql: SqlRunner) => write(sql).then(planned), ['WRITE', 'ROLLBACK']],
+  ])('without the id of its transaction commits only after a second check (%#)', async (callback, statements) => {
+    await client.query('BEGIN');
+    database.script['id?'] = planned;
+    await fencedWrite(client, FENCE, callback).catch(() => undefined);
+    expect(database.log).toEqual(['BEGIN', 'BEGIN', 'FENCE', 'id?', ...statements]);
+  });
+
+  it('asks a stand-in nothing', async () => {
+    database.script['FENCE'] = () => ({ rows: [{ token: FENCE.token }] });
+    await fencedWrite(client, FENCE, write);
+    expect(database.log).toEqual(['BEGIN', 'FENCE', 'WRITE', 'COMMIT']);
+  });
+});
+
+describe('guardFence', () => {
+  it('warns outside a transaction, but not in one', async () => {
+    await client.query('BEGIN');
+    await guardFence(client, FENCE);
+    expect(warnings()).toEqual([]);
+    await guardFence(pool, FENCE);
+    expect(warnings()).toEqual(['FENCE_OUTSIDE_TRANSACTION']);
+  });
+
+  it('uses the connection on which an enclosing call has locked the row', async () => {
+    await fencedWrite(pool, FENCE, (_sql) => guardFence(pool, FENCE));
+    expect([database.states, warnings()]).toEqual([['committed'], []]);
+  });
+
+  it.each([
+    ['a', []],
+    [42, []],
+    [42n, []],
+    [undefined, ['WRONG_TYPE']],
+  ])('with the resource %s warns of %j', async (resource, expected) => {
+    await client.query('BEGIN');
+    await guardFence(client, Object({ resource, token: 1 }));
+    expect(warnings()).toEqual(expected);
+  });
+});
