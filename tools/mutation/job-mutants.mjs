@@ -252,7 +252,7 @@ export const JOB_MUTANTS = [
     file: 'apps/sdk/src/cron/decision.ts',
     find: 'if (claimMs < dueMs)',
     replace: 'if (claimMs <= dueMs && dueMs > 0)',
-    tests: CRON,
+    tests: ['apps/sdk/src/cron/decision.test.ts'],
   },
   {
     id: 'cron-catches-up-for-ever',

@@ -304,7 +304,7 @@ export const SLOW_NETWORK_MUTANTS = [
     file: 'libs/replica/src/proposals/repeats.ts',
     find: 'this.lastTerm === leaderTermOf(envelope)',
     replace: 'true',
-    tests: ['test/simulator/repeated-writes.test.ts'],
+    tests: ['libs/replica/src/proposals/repeats.test.ts'],
   },
   {
     id: 'applied-write-repeated',
