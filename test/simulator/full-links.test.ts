@@ -112,30 +112,6 @@ describe.each(SEEDS)('links between nodes that are full, seed %i', (seed) => {
     },
   );
 
-  it('sends a snapshot once over a narrow link that stalls', async () => {
-    const { cluster, world, copies } = await started();
-    const client = await cluster.finish(cluster.connect());
-    const { leader } = cluster;
-    const follower = world.nodes.find((node) => node !== leader) ?? expect.fail('no follower');
-    follower.crash({ peersLearn: true });
-    for (const key of ['a', 'b']) await cluster.finish(client.kv.put(key, new Uint8Array(LARGE_BYTES)));
-    const { lastIndex } = leader.disk.image;
-    while (leader.disk.image.base.index < lastIndex) {
-      await cluster.finish(client.kv.put('small', 'value'));
-      await cluster.pass(1_000);
-    }
-    world.behaviour = { ...world.behaviour, bytesPerMs: NARROW_BYTES_PER_MS };
-    follower.start();
-    await cluster.pass(1_500);
-    for (let count = 0; count < 3; count += 1) {
-      world.network.clog({ from: leader.id, to: follower.id }, world.nowMs + 1_100);
-      await cluster.pass(2_000);
-    }
-    await cluster.pass(20_000);
-    expect(follower.disk.image.lastIndex).toBeGreaterThanOrEqual(lastIndex);
-    expect(copies('bulk')).toBeCloseTo(2, 1);
-  });
-
   it('keeps its leader when a steady transfer stalls without warning', async () => {
     const { cluster, world, term } = await started();
     const { leader } = cluster;

@@ -79,14 +79,6 @@ export const SLOW_NETWORK_MUTANTS = [
     tests: fullLinks('a steady transfer'),
   },
   {
-    id: 'leader-ignores-uploads',
-    breaks: "an upload that fills the leader's link deposes it",
-    file: 'libs/raft/src/election/quorum-check.ts',
-    find: 'untilMs >= heardAtMs',
-    replace: 'false',
-    tests: ['libs/raft/src/election/patience.test.ts'],
-  },
-  {
     id: 'follower-has-no-patience',
     breaks: 'a stall of a large entry starts an election',
     file: 'libs/raft/src/election/peer-connection.ts',
@@ -143,22 +135,6 @@ export const SLOW_NETWORK_MUTANTS = [
     tests: ['test/e2e/cluster/slow-network.test.ts', '--testNamePattern=through an upload'],
   },
   {
-    id: 'large-message-unannounced',
-    breaks: 'a leader steps down before the first part of a large entry has crossed',
-    file: 'libs/transport-socketio/src/links/peer-connection.ts',
-    find: 'wire.webSocket.ping();',
-    replace: '',
-    tests: ['libs/transport-socketio/src/slow-link.system.test.ts', '--testNamePattern=only its announcement'],
-  },
-  {
-    id: 'large-tls-records',
-    breaks: 'a peer sees no progress within a TLS record',
-    file: 'libs/transport-socketio/src/links/peer-link.ts',
-    find: 'TLS_RECORD_BYTES = 4 * 1024',
-    replace: 'TLS_RECORD_BYTES = 16 * 1024',
-    tests: ['libs/transport-socketio/src/slow-link.system.test.ts', '--testNamePattern=with TLS'],
-  },
-  {
     id: 'scrub-fills-link',
     breaks: 'the scrub takes most of a narrow link',
     file: 'libs/node-service/src/cluster/store-scrubber.ts',
@@ -184,14 +160,6 @@ export const SLOW_NETWORK_MUTANTS = [
     find: 'this.isBehind && leaderId !== this.parts.replica.status().nodeId ?',
     replace: 'this.isBehind ?',
     tests: fullLinks('if the leader dies'),
-  },
-  {
-    id: 'stalled-chunk-repeated',
-    breaks: 'each stall of a full link repeats the chunks in flight',
-    file: 'libs/replica/src/snapshots/outgoing-snapshot.ts',
-    find: 'this.isLinkSlow = true;',
-    replace: 'this.isLinkSlow = false;',
-    tests: fullLinks('sends a snapshot'),
   },
   {
     id: 'chunk-in-flight-repeated',

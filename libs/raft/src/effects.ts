@@ -88,8 +88,6 @@ export type Effect =
   /** A membership, possibly joint, was committed or arrived in an installed snapshot. */
   | { readonly type: 'membershipCommitted'; readonly index: LogIndex; readonly membership: Membership }
   | { readonly type: 'transferFailed'; readonly reason: TransferFailure }
-  /** While in doubt, a leader may have been replaced, so clients should look elsewhere. `roleChanged` also ends it. */
-  | { readonly type: 'doubtChanged'; readonly isInDoubt: boolean }
   /** The leader gave up waiting for a majority's response, or for a write of its own store. */
   | { readonly type: 'steppedDown'; readonly awaited: 'majority' | 'store' }
   /** This node was removed from the cluster and must stop. */

@@ -36,8 +36,6 @@ export type Input =
   | { readonly type: 'peerUp'; readonly peer: NodeId }
   /** A message to or from `peer` is making progress, and holds up later ones. Safe even when wrong. */
   | { readonly type: 'peerTransferring'; readonly peer: NodeId; readonly isOutgoing?: boolean }
-  /** A message from a client or the store has been arriving for this long, and may fill the link. Safe even when wrong. */
-  | { readonly type: 'slowInflow'; readonly forMs: number }
   /**
    * The applied state through `index` is saved in a durable checkpoint (the paper's snapshot, Raft §7). The log may be
    * compacted up to there, except for the trailing entries, and lagging peers may be sent the checkpoint.

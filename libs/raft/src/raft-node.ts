@@ -14,7 +14,7 @@ import { handleMessage } from './message-dispatch.js';
 import { handlePeerDown, handlePeerTransferring, handlePeerUp } from './election/peer-connection.js';
 import { handlePropose } from './replication/proposals.js';
 import { isVoter, otherVoters } from './membership/quorum.js';
-import { checkQuorum, handleSlowInflow } from './election/quorum-check.js';
+import { checkQuorum } from './election/quorum-check.js';
 import type { RaftConfig } from './raft-config.js';
 import { createRaftState, type DurableRaftState, type RaftState } from './raft-state.js';
 import type { RaftStatus } from './raft-status.js';
@@ -134,8 +134,6 @@ export class RaftNode {
         return handlePeerUp(state, input.peer);
       case 'peerTransferring':
         return handlePeerTransferring(state, input.peer, input.isOutgoing === true);
-      case 'slowInflow':
-        return handleSlowInflow(state, input.forMs);
       case 'checkpointed':
         return handleCheckpointed(state, input);
       case 'trimLog':

@@ -141,10 +141,6 @@ export type LeaderState = {
   heartbeatDueMs: number;
   /** When the leader next checks that a majority is responding. */
   quorumCheckDueMs: number;
-  /** The latest time in which a message from a client or the store was arriving slowly. */
-  inflow: { readonly sinceMs: number; readonly untilMs: number };
-  /** The leader would have stepped down, but for `inflow`. */
-  isInDoubt: boolean;
 };
 
 /** Ends when the leader steps down, or at its deadline (Raft thesis §3.10, FAILURE-MODES 14). */

@@ -13,8 +13,7 @@ export type RequestedInput = Extract<
       | 'changeMembership'
       | 'transferLeadership'
       | 'trimLog'
-      | 'peerTransferring'
-      | 'slowInflow';
+      | 'peerTransferring';
   }
 >;
 

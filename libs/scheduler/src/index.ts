@@ -1,6 +1,5 @@
 export { eventLoopScheduler, schedulerOf } from './event-loop.js';
 export { Fifo } from './fifo.js';
-export { Inflow, onSlowInflow } from './inflow.js';
 export { andThen, Scheduler, SHARE_MS, SOCKET_BYTES_PER_TURN, TURN_MS, type TurnClock } from './scheduler.js';
 export {
   atOnce,

@@ -11,7 +11,6 @@
 import type { NodeId } from '@latchkey/raft';
 import { invariant } from '@latchkey/raft';
 import type { PeerAddress, PeerMessage, PeerTransport, PeerTransportHandlers } from '@latchkey/replica';
-import { onSlowInflow } from '@latchkey/scheduler';
 import type { HandshakeIdentity } from './handshake/peer-handshake.js';
 import { minSecretBytes, oldestPeerProtocolVersion, protocolVersionFor } from './handshake/peer-handshake.js';
 import { PeerLink } from './links/peer-link.js';
@@ -75,7 +74,6 @@ class ConnectedTransport implements SocketIoTransport {
   readonly #leaving = new Set<Promise<void>>();
   readonly #listener: PeerListener;
   #handlers: PeerTransportHandlers | null = null;
-  #ignoreInflows: (() => void) | null = null;
   #isListening = false;
   #minVersion = oldestPeerProtocolVersion;
   #closed: Promise<void> | null = null;
@@ -108,7 +106,6 @@ class ConnectedTransport implements SocketIoTransport {
     await this.#listener.start();
     if (this.#closed !== null) return;
     this.#isListening = true;
-    this.#ignoreInflows = onSlowInflow((forMs) => handlers.onSlowInflow?.(forMs));
     for (const link of this.#links.values()) link.start();
   }
 
@@ -169,7 +166,6 @@ class ConnectedTransport implements SocketIoTransport {
 
   async #close(): Promise<void> {
     this.#handlers = null;
-    this.#ignoreInflows?.();
     for (const link of this.#links.values()) this.#leave(link);
     await Promise.all(this.#leaving);
     await this.#listener.close();

@@ -175,7 +175,7 @@ export class ClusterNode {
     this.stateMismatches = new StateMismatches(events, clock);
     const sealer = new SecretSealer(new AesGcmCipher(settings.encryptionKeys ?? new Map(), random), settings.nodeId);
     this.unreadableSecrets = new UnreadableSecrets(machine, sealer, clock);
-    this.followerCheck = new FollowerCheck({ ...shared, logger, events, settings });
+    this.followerCheck = new FollowerCheck({ ...shared, logger, settings });
     const { verifier } = stores;
     const scrub = { clock, replica: this.replica, logger, intervalMs: settings.verifyIntervalMs, place };
     this.scrubber = verifier === null ? null : new StoreScrubber({ ...scrub, verifier });
@@ -195,7 +195,7 @@ export class ClusterNode {
     return this.followerCheck.isBehind;
   }
 
-  /** The leader as clients are told: none while this node is behind or in doubt, because they leave a node without one. */
+  /** The leader as clients are told: none while this node is behind, because they leave a node without one. */
   get servingLeaderId(): NodeId | null {
     return this.rescue === null ? this.followerCheck.announced(this.leaderId) : this.parts.settings.nodeId;
   }

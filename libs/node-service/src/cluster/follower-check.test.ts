@@ -14,7 +14,6 @@ it.each([
     clock,
     replica: { status: () => status, readBarrier: () => new Promise(() => undefined) },
     settings: { electionTimeoutMs: 1_000 },
-    events: { isInDoubt: false, onDoubtChanged: () => () => undefined },
     logger: { info: () => undefined, warn: () => undefined },
   });
   check.start();

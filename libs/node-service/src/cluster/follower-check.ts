@@ -2,7 +2,6 @@ import type { NodeId } from '@latchkey/raft';
 import { ReplicaError, type Clock, type Replica, type Timer } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
 import { Listeners } from './listeners.js';
-import type { NodeEvents } from './node-events.js';
 
 const TICK_MS = 500;
 const MIN_PATIENCE_MS = 2_000;
@@ -17,7 +16,6 @@ type FollowerCheckParts = {
   readonly clock: Clock;
   readonly replica: Pick<Replica<unknown>, 'status' | 'readBarrier'>;
   readonly settings: { readonly electionTimeoutMs: number };
-  readonly events: Pick<NodeEvents, 'isInDoubt' | 'onDoubtChanged'>;
   readonly logger: Pick<PartLogger, 'info' | 'warn'>;
 };
 
@@ -35,9 +33,7 @@ export class FollowerCheck {
   /** How long no barrier has succeeded. Counted in ticks, so that a pause of this process does not count. */
   private waitedMs = 0;
 
-  constructor(private readonly parts: FollowerCheckParts) {
-    parts.events.onDoubtChanged(() => this.changed.tell(null));
-  }
+  constructor(private readonly parts: FollowerCheckParts) {}
 
   start(): void {
     this.timer = this.parts.clock.setTimer(TICK_MS, () => {
@@ -62,7 +58,6 @@ export class FollowerCheck {
 
   /** A node that was behind may be elected. Its clients would leave it only to have their requests forwarded back. */
   announced(leaderId: NodeId | null): NodeId | null {
-    if (this.parts.events.isInDoubt) return null;
     return this.isBehind && leaderId !== this.parts.replica.status().nodeId ? null : leaderId;
   }
 

@@ -12,10 +12,7 @@ type SnapshotTransfer = Parameters<NonNullable<ReplicaObserver['snapshotTransfer
 
 /** Passes the replica's events on to listeners and to the log. */
 export class NodeEvents implements ReplicaObserver {
-  /** See `ReplicaObserver.doubtChanged`. */
-  isInDoubt = false;
   private readonly onRole = new Listeners<RoleChange>();
-  private readonly onDoubt = new Listeners<null>();
   private readonly onLeadership = new Listeners<Term>();
   private readonly onPersist = new Listeners<Persisted>();
   private readonly onCheckpoint = new Listeners<Checkpointed>();
@@ -28,7 +25,6 @@ export class NodeEvents implements ReplicaObserver {
   private readonly onFailure = new Listeners<Error>();
 
   readonly onRoleChanged = this.onRole.add;
-  readonly onDoubtChanged = this.onDoubt.add;
   readonly onLeadershipReady = this.onLeadership.add;
   readonly onPersisted = this.onPersist.add;
   readonly onCheckpointed = this.onCheckpoint.add;
@@ -46,18 +42,7 @@ export class NodeEvents implements ReplicaObserver {
 
   roleChanged(change: RoleChange): void {
     this.logger.info('role changed', { role: change.role, term: change.term, leader: change.leaderId });
-    this.isInDoubt = false;
     this.onRole.tell(change);
-  }
-
-  doubtChanged(isInDoubt: boolean): void {
-    this.logger.info(
-      isInDoubt
-        ? 'no majority responds; waiting, because a large message may fill the link'
-        : 'a majority responds again',
-    );
-    this.isInDoubt = isInDoubt;
-    this.onDoubt.tell(null);
   }
 
   leadershipReady(term: Term): void {

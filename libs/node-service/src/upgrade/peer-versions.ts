@@ -56,7 +56,6 @@ export class PeerVersions implements PeerTransport {
         else handlers.onMessage(from, message);
       },
       onTransfer: (peer, kind) => handlers.onTransfer?.(peer, kind),
-      onSlowInflow: (forMs) => handlers.onSlowInflow?.(forMs),
       onPeerUp: (peer) => {
         this.peers.set(peer, null);
         this.ask(peer);

@@ -85,6 +85,24 @@ describe('a follower that times out in the middle of a large message', () => {
     expect(grantsPreVote(node)).toBe(false);
   });
 
+  it.each([
+    [N2, 'preCandidate'],
+    [N3, 'follower'],
+  ])('is, after the connection to %s has closed, a %s', (peer, role) => {
+    const node = followerAfter();
+    wait(node, 2 * T);
+    node.step({ type: 'peerDown', peer });
+    node.step({ type: 'peerTransferring', peer: N2 });
+    expect(node.status.role).toBe(role);
+  });
+
+  it('does not take a message that it sends for a sign of its leader', () => {
+    const node = followerAfter();
+    wait(node, 2 * T);
+    node.step({ type: 'peerTransferring', peer: N2, isOutgoing: true });
+    expect(node.status.role).toBe('preCandidate');
+  });
+
   it('stays in the term that it has begun', () => {
     const node = followerAfter();
     node.becomeLeader();
@@ -114,38 +132,6 @@ describe("a leader's patience", () => {
   it('ends with the next response', () => {
     const node = leaderAfter([0, T / 2, T]);
     node.receive(N2, appendAccepted(1, 1));
-    expect(timeoutsToStepDown(node)).toBe(1);
-  });
-
-  it.each([
-    [2, T / 8],
-    [5, 100 * T],
-  ])('is %i election timeouts from the last response if an upload has been arriving for %i ms', (timeouts, forMs) => {
-    const node = leaderAfter([]);
-    wait(node, T / 2);
-    node.step({ type: 'slowInflow', forMs });
-    expect(timeoutsToStepDown(node)).toBe(timeouts - 0.5);
-  });
-
-  it('is in doubt from the usual timeout until a response comes', () => {
-    const node = leaderAfter([]);
-    const doubts = () => node.outcomes.flatMap((each) => (each.type === 'doubtChanged' ? each.isInDoubt : []));
-    node.step({ type: 'slowInflow', forMs: T });
-    wait(node, T - 1);
-    expect(doubts()).toEqual([]);
-    wait(node, 1);
-    expect(doubts()).toEqual([true]);
-    wait(node, T);
-    node.receive(N2, appendAccepted(1, 1));
-    wait(node, T / 2);
-    expect([doubts(), node.status.role]).toEqual([[true, false], 'leader']);
-  });
-
-  it('does not count an upload that came before the last response', () => {
-    const node = leaderAfter([]);
-    node.step({ type: 'slowInflow', forMs: T });
-    wait(node, 1);
-    for (const peer of [N2, N3]) node.receive(peer, appendAccepted(1, 1));
     expect(timeoutsToStepDown(node)).toBe(1);
   });
 });

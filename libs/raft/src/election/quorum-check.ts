@@ -20,30 +20,7 @@ export function checkQuorum(state: RaftState, leader: LeaderState): void {
   });
   // The deadline is recomputed only when it expires, not on every response.
   leader.quorumCheckDueMs = heardAtMs + state.config.electionTimeoutMs;
-  if (leader.quorumCheckDueMs > state.nowMs) return setDoubt(state, leader, false);
-  const { sinceMs, untilMs } = leader.inflow;
-  const lastMs = leader.quorumCheckDueMs + (untilMs >= heardAtMs ? extraPatienceMs(state, untilMs, sinceMs) : 0);
-  if (lastMs > state.nowMs) {
-    leader.quorumCheckDueMs = Math.min(lastMs, state.nowMs + state.config.heartbeatIntervalMs);
-    return setDoubt(state, leader, true);
-  }
+  if (leader.quorumCheckDueMs > state.nowMs) return;
   state.output.add({ type: 'steppedDown', awaited: 'majority' });
   becomeFollower(state, null);
-}
-
-/**
- * Not in the thesis. A large message may fill the leader's own link, which then drops the responses of followers that
- * still hear it. The leader cannot tell that from a partition, so it waits longer, and reports that it is in doubt.
- */
-export function handleSlowInflow({ leader, nowMs }: RaftState, forMs: number): void {
-  if (leader === null) return;
-  const { sinceMs, untilMs } = leader.inflow;
-  // Of several messages at once, the oldest counts.
-  const startMs = nowMs - forMs;
-  leader.inflow = { sinceMs: startMs <= untilMs ? Math.min(sinceMs, startMs) : startMs, untilMs: nowMs };
-}
-
-function setDoubt(state: RaftState, leader: LeaderState, isInDoubt: boolean): void {
-  if (leader.isInDoubt !== isInDoubt) state.output.add({ type: 'doubtChanged', isInDoubt });
-  leader.isInDoubt = isInDoubt;
 }

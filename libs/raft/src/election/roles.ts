@@ -66,8 +66,6 @@ export function becomeLeader(state: RaftState, firstIndexOfTerm: LogIndex): Lead
     transfer: null,
     heartbeatDueMs: nowMs + config.heartbeatIntervalMs,
     quorumCheckDueMs: nowMs + config.electionTimeoutMs,
-    inflow: { sinceMs: -Infinity, untilMs: -Infinity },
-    isInDoubt: false,
   };
   return state.leader;
 }

@@ -56,7 +56,6 @@ export class RandomInputs {
       peerDown: [1, () => ({ type: 'peerDown', peer })],
       peerUp: [1, () => ({ type: 'peerUp', peer })],
       peerTransferring: [2, () => ({ type: 'peerTransferring', peer, isOutgoing: this.#chance(0.5) })],
-      slowInflow: [1, () => ({ type: 'slowInflow', forMs: this.#between(0, 1_000) })],
       peerStoreReplaced: [1, () => ({ type: 'peerStoreReplaced', peer })],
       snapshotReceived: [0.3, () => this.#snapshotReceived()],
       snapshotTransferBegun: [1, () => ({ type: 'snapshotTransferBegun', peer, snapshot: this.#position() })],

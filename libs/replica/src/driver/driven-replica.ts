@@ -184,7 +184,6 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
           input: { type: 'peerTransferring', peer, isOutgoing: kind === 'outgoing' },
         });
       },
-      onSlowInflow: (forMs) => driver.enqueue({ type: 'requested', input: { type: 'slowInflow', forMs } }),
     });
     driver.parts.roster.open();
     driver.schedule();

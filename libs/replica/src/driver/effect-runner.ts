@@ -76,8 +76,6 @@ export function runEffect<Outcome>(scope: EffectScope<Outcome>, effect: Effect):
       parts.own.handoverFailed();
       parts.transfers.failed(effect.reason);
       return scope.schedule();
-    case 'doubtChanged':
-      return scope.observer.doubtChanged?.(effect.isInDoubt);
     case 'steppedDown':
       return scope.observer.warning?.(STEP_DOWN_MESSAGES[effect.awaited], { awaited: effect.awaited });
     case 'removed':

@@ -11,10 +11,7 @@ export interface ReplicaObserver {
    * tasks, such as timing leases, may run from now until the next `roleChanged`.
    */
   leadershipReady?(term: Term): void;
-  /**
-   * This leader hears no majority, and waits because a slow upload may be filling its link. Its clients should look
-   * for another leader meanwhile. The next `roleChanged` also ends the doubt.
-   */
+  /** Never called: a leader that hears no majority steps down. */
   doubtChanged?(isInDoubt: boolean): void;
   /** Called after each batch of entries is applied. */
   applied?(appliedIndex: LogIndex): void;

@@ -93,10 +93,7 @@ export interface PeerTransportHandlers {
    * `bulk` at both ends, and keeps it from being repeated.
    */
   onTransfer?(peer: NodeId, kind: 'incoming' | 'outgoing' | 'bulk'): void;
-  /**
-   * A large message from a client or the store has been arriving for this long, over the link that the peers use. A
-   * leader then waits longer for their responses.
-   */
+  /** The replica does not provide it, so a transport need not report slow uploads. */
   onSlowInflow?(forMs: number): void;
 }
 

@@ -64,9 +64,6 @@ export class OutgoingSnapshot {
   private heardAtMs: number;
   private retransmitAtMs = Infinity;
   private retransmitDelayMs: number;
-  private sentAtMs = Infinity;
-  /** A chunk has been seen crossing for longer than the shortest retransmission delay. Such a link also stalls. */
-  private isLinkSlow = false;
   private storeCall: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: OutgoingSnapshotOptions) {
@@ -141,7 +138,6 @@ export class OutgoingSnapshot {
   transferring(): void {
     if (this.isEnded) return;
     this.heardAtMs = this.options.clock.nowMs();
-    if (this.heardAtMs - this.sentAtMs >= this.options.timing.retransmitMinMs) this.isLinkSlow = true;
     this.restartRetransmitTimer();
     // Copies that the peer keeps ignoring are no progress.
     if (this.retransmitDelayMs < this.options.timing.retransmitMaxMs) this.progressAtMs = this.heardAtMs;
@@ -241,14 +237,12 @@ export class OutgoingSnapshot {
 
   private send(chunk: SnapshotChunk): void {
     this.nextToSend = chunk.sequence + 1;
-    this.sentAtMs = this.options.clock.nowMs();
     this.restartRetransmitTimer();
     this.options.calls.send(this.options.to, chunk);
   }
 
   private restartRetransmitTimer(): void {
-    const { clock, timing } = this.options;
-    this.retransmitAtMs = clock.nowMs() + (this.isLinkSlow ? timing.retransmitMaxMs : this.retransmitDelayMs);
+    this.retransmitAtMs = this.options.clock.nowMs() + this.retransmitDelayMs;
   }
 
   /** Called only with more than one chunk buffered or all rows read, so that `isLast` is known. */

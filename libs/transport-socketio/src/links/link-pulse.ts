@@ -8,17 +8,13 @@ const SILENT_CHECKS = 6;
 /** The part of a `ws` socket that is used here. */
 export type PulseSocket = {
   readonly bufferedAmount: number;
-  ping(): void;
   pong(): void;
-  on(event: 'message' | 'ping' | 'pong', listener: () => void): void;
+  on(event: 'message' | 'pong', listener: () => void): void;
 };
 
 /**
  * Closes a connection on which no bytes arrive. On a narrow link, pings and heartbeats wait behind a large message, so
  * its bytes count as signs of life. Its receiver confirms them with unsolicited pongs (RFC 6455 §5.5.3).
- *
- * A full link may drop the first parts of a large message, so its sender announces it with a ping, which is small enough
- * to pass. The message counts as under way from then on.
  * @param onTransfer called while a message is partly across, in either direction
  */
 export function watchPulse(
@@ -30,18 +26,7 @@ export function watchPulse(
   let silentChecks = 0;
   let isWhole = false;
   let receiptDueMs = 0;
-  let isAnnounced = false;
-  let awaitingFirstPart: NodeJS.Timeout | undefined;
-  const confirm = (): void => {
-    receiptDueMs = performance.now() + RECEIPT_INTERVAL_MS;
-    if (webSocket.bufferedAmount === 0) webSocket.pong();
-    onTransfer('incoming');
-  };
-  webSocket.on('ping', () => (isAnnounced = true));
-  webSocket.on('message', () => {
-    isWhole = true;
-    isAnnounced = false;
-  });
+  webSocket.on('message', () => (isWhole = true));
   webSocket.on('pong', () => {
     isWhole = true;
     onTransfer('outgoing');
@@ -49,19 +34,17 @@ export function watchPulse(
   // Runs after the listener of `ws`, which has emitted whatever these bytes complete.
   tcp.on('data', () => {
     silentChecks = 0;
-    clearInterval(awaitingFirstPart);
-    if (isAnnounced) awaitingFirstPart = setInterval(confirm, RECEIPT_INTERVAL_MS).unref();
-    else if (!isWhole && performance.now() >= receiptDueMs) confirm();
+    if (!isWhole && performance.now() >= receiptDueMs) {
+      receiptDueMs = performance.now() + RECEIPT_INTERVAL_MS;
+      if (webSocket.bufferedAmount === 0) webSocket.pong();
+      onTransfer('incoming');
+    }
     isWhole = false;
-    isAnnounced = false;
   });
   const check = (): void => {
     silentChecks += 1;
     if (silentChecks >= SILENT_CHECKS) tcp.destroy();
   };
   const timer = setInterval(check, (pingIntervalMs + pingTimeoutMs) / SILENT_CHECKS).unref();
-  tcp.once('close', () => {
-    clearInterval(timer);
-    clearInterval(awaitingFirstPart);
-  });
+  tcp.once('close', () => clearInterval(timer));
 }

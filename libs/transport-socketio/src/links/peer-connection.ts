@@ -208,11 +208,7 @@ export class PeerConnection {
       counters.sentFrames += 1;
       counters.sentMessages += messages.length;
       counters.sentBytes += frame.length;
-      if (frame.length >= LARGE_BYTES) {
-        this.#countLarge(frame.length);
-        // The announcement; see `watchPulse`.
-        wire.webSocket.ping();
-      }
+      if (frame.length >= LARGE_BYTES) this.#countLarge(frame.length);
       wire.emitFrame(frame);
     }
     this.#isFlushing = false;

@@ -37,8 +37,6 @@ export function effectText(effect: Effect): readonly [key: string, text: string]
       return ['members', `of ${effect.index} are committed: ${membershipText(effect.membership)}`];
     case 'transferFailed':
       return ['transfer', `fails: ${effect.reason}`];
-    case 'doubtChanged':
-      return ['role', effect.isInDoubt ? 'is in doubt' : 'is no longer in doubt'];
     case 'steppedDown':
       return ['role', `gives up waiting for its ${effect.awaited}`];
     case 'removed':

@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { ErrorBody } from '@latchkey/contracts';
 import { WireError } from '@latchkey/node-service';
-import { Inflow } from '@latchkey/scheduler';
 import { SMALL_UPLOAD_BYTES } from './upload-limit.js';
 import type { Reservation, UploadPool } from './upload-pool.js';
 
@@ -38,9 +37,7 @@ export class BodyUpload {
       request.off('data', count).once('end', () => reservation.arrived());
       request.once('close', () => void (request.readableEnded || reservation.release()));
     };
-    const inflow = new Inflow();
     request.on('data', count);
-    request.on('data', () => inflow.continues()).once('end', () => inflow.ends());
   }
 
   /** Reserves room for a small body that has arrived, and is large when decompressed. @throws WireError */

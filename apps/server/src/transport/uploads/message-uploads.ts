@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Server, Socket } from 'socket.io';
 import type { ConnectionSlot } from '@latchkey/node-service';
-import { Inflow } from '@latchkey/scheduler';
 import {
   onWebSocket,
   partialMessageOf,
@@ -34,7 +33,6 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
   onWebSocket(engine, (webSocket, request, connectionOf) => {
     const { socket } = request;
     const sender = { socket, pause: () => pauseInput(webSocket), refuse: () => webSocket.terminate() };
-    const inflow = new Inflow();
     let reservation: Reservation | null = null;
     let pongs: NodeJS.Timeout | undefined;
     let stopLimit: (() => void) | undefined;
@@ -51,9 +49,8 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
       heldBytes = heldBytes === 0 || receivedBytes === 0 ? receivedBytes : heldBytes + length;
       if (heldBytes > 2 * maxBytes) return webSocket.terminate();
       if (receivedBytes > 0) partsOf(webSocket).forEach(joinSmallParts);
-      if (reservation !== null) return inflow.continues();
+      if (reservation !== null) return;
       if (receivedBytes === 0 || totalBytes <= SMALL_UPLOAD_BYTES || socket.destroyed) return;
-      inflow.continues();
       // On a narrow link, the first part alone can take too long.
       pong();
       if (heldBytes <= SMALL_UPLOAD_BYTES) return;
@@ -71,7 +68,6 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
       }, PONG_INTERVAL_MS).unref();
     });
     webSocket.on('message', () => {
-      inflow.ends();
       heldBytes = 0;
       if (reservation === null) return;
       const complete = reservation;

@@ -1,6 +1,5 @@
 // @module-tag postgres
 import dns from 'node:dns';
-import { onSlowInflow } from '@latchkey/scheduler';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { holdTimeouts } from '../../../../../test/support/held-timeouts.js';
 import { createDatabase } from '../../../../../test/support/postgres.js';
@@ -107,16 +106,6 @@ describe('a transfer that takes longer than its limit', () => {
     expect((await client.query(withTimeout({ text: ROWS }, SHORT_TIMEOUT_MS))).rowCount).toBe(1_000);
     const upload = { text: 'SELECT length($1::bytea)', values: [Buffer.alloc(BYTES)] };
     expect((await client.query(withTimeout(upload, SHORT_TIMEOUT_MS))).rows).toEqual([{ length: BYTES }]);
-  });
-
-  it('is reported as a slow inflow, unlike small responses that come late', async () => {
-    const client = await narrowLink(LIMIT_MS);
-    const reports: number[] = [];
-    onTestFinished(onSlowInflow((forMs) => reports.push(forMs)));
-    await client.query(ROWS);
-    expect(reports.splice(0).at(-1)).toBeGreaterThan(LIMIT_MS / 2);
-    for (let count = 0; count < 4; count += 1) await client.query(`SELECT pg_sleep(0.06), repeat('x', 5000)`);
-    expect(reports).toEqual([]);
   });
 
   it('is not cancelled by the server', async () => {

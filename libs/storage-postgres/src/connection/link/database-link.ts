@@ -2,7 +2,6 @@
 // pg-internals.ts, this relies on undocumented parts of node-postgres, and its test fails if they change.
 import type { Socket } from 'node:net';
 import { narrowLinkMs } from '@latchkey/bytes';
-import { Inflow } from '@latchkey/scheduler';
 import { Client, type ClientConfig } from 'pg';
 import { addressesOf, connectToAny } from './open-socket.js';
 import { connectionOf, type SilenceLimit } from '../pg-internals.js';
@@ -15,8 +14,6 @@ export const CONNECT_TIMEOUT_MS = 10_000;
 export const ANSWER_TIMEOUT_MS = 20_000;
 /** The kernel hides the progress of an upload, so a statement gets the time that its bytes take on this share of a narrow link. */
 const UPLOAD_SHARE = 1 / 4;
-/** Postgres sends a smaller response in one piece. */
-const LARGE_RESPONSE_BYTES = 8 * 1024;
 const KEEPALIVE_DELAY_MS = 30_000;
 
 export type LinkConfig = ClientConfig & { readonly Client?: typeof Client };
@@ -111,18 +108,7 @@ export class DatabaseLink {
 
   private beginLogin(client: Client): void {
     this.enter('login');
-    const connection = connectionOf(client);
-    const inflow = new Inflow();
-    let responseStart = this.receivedBytes;
-    connection.on('readyForQuery', () => {
-      responseStart = this.receivedBytes;
-      inflow.ends();
-    });
-    // Runs after the library's listener, which has emitted whatever these bytes complete.
-    connection.stream.on('data', () => {
-      this.timer?.refresh();
-      if (this.receivedBytes - responseStart > LARGE_RESPONSE_BYTES) inflow.continues();
-    });
+    connectionOf(client).stream.on('data', () => this.timer?.refresh());
   }
 
   private enter(step: Step): void {
