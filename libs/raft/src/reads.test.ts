@@ -17,6 +17,7 @@ import {
   N3,
   N4,
   N5,
+  voteRequest,
 } from './test-support/raft-builders.js';
 
 function newLeader(voters?: readonly NodeId[]): LoneNode {
@@ -229,6 +230,13 @@ describe('voters that are asked to confirm a read', () => {
 });
 
 describe('ReadIndex at a follower', () => {
+  it("keeps waiting for its leader after a late vote in that leader's term", () => {
+    const node = follower();
+    node.read(1);
+    node.receive(N3, voteRequest({ term: 1 }, true));
+    expect([node.status.votedFor, readOutcomes(node)]).toEqual([N3, []]);
+  });
+
   it('asks the leader and answers with what it says', () => {
     const node = follower();
     node.read(5);

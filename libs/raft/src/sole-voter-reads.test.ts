@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { readId, term } from './ids.js';
+import { MAX_PENDING_READS } from './reads.js';
 import type { LoneNode } from './test-support/lone-node.js';
 import { appendAccepted, membershipOf, N1, N2, N3 } from './test-support/raft-builders.js';
 import { change, settledLeader } from './test-support/settled-leader.js';
@@ -19,6 +20,13 @@ describe('reads at a leader that is a quorum by itself, FAILURE-MODES 33', () =>
     node.confirmClaim();
     expect(completed(node)).toEqual([1, 2, 3]);
     expect(storeRequests(node)).toHaveLength(2);
+  });
+
+  it('overlap only up to the limit of pending reads', () => {
+    const node = soleVoter();
+    for (let id = 0; id < MAX_PENDING_READS + 5; id += 1)
+      node.step({ type: 'read', readId: readId(id), mayOverlap: true });
+    expect(storeRequests(node)).toHaveLength(MAX_PENDING_READS + 1);
   });
 
   it('may overlap, and then complete with their own confirmation or a later one', () => {

@@ -8,7 +8,7 @@ const HIT_FACTOR = 100;
 const MIN_TIMEOUT_MS = 1_500;
 const TIMEOUT_FACTOR = 10;
 /** For the modules that a test file is the first to load. */
-const LOADING_MS = 10_000;
+const LOADING_MS = 6_000;
 const BASELINE_TIMEOUT_MS = 300_000;
 
 const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { logIndex, term } from '../ids.js';
+import { ENTRY_OVERHEAD_BYTES } from '../log/entry-size.js';
 import { LoneNode } from '../test-support/lone-node.js';
 import { appendRequest, commandEntry, N2, snapshotAt, THREE_NODES } from '../test-support/raft-builders.js';
 
@@ -46,6 +47,7 @@ describe.each([
 
 it.each([
   ['a short backlog', 100, LAST_INDEX],
+  ['a backlog at the limit', MAX_BYTES - 2 * ENTRY_OVERHEAD_BYTES, LAST_INDEX],
   ['many entries that only a new leader can commit', MAX_BYTES, 0],
 ])('a follower with %s campaigns', (_, byteCount, leaderCommit) => {
   const node = follower();

@@ -163,3 +163,39 @@ describe('durability', () => {
     expect(durability.latestWrite).toBeNull();
   });
 });
+
+describe('a truncation', () => {
+  it('makes no entry count as durable before its own write is done', () => {
+    const disk = new Disk();
+    disk.write([3, 1]);
+    disk.write([4, 1], [5, 1]);
+    disk.write([5, 2]);
+    expect(disk.durability.durableIndex).toBe(2);
+    expect(disk.completed(1)).toBe(3);
+  });
+
+  it('is written, even if no entry follows', () => {
+    const { durability, log } = new Disk();
+    durability.noteTruncated(logIndex(2));
+    expect(durability.takeWrite(hardState(1), log, 0)).toMatchObject({ truncateFrom: 2, entries: [] });
+  });
+});
+
+describe('a step whose changes do not fit into one write', () => {
+  const snapshot = { snapshot: snapshotAt(5, 1), keepsTail: false, lastSharedIndex: logIndex(0) };
+  const CHANGES = {
+    append: (durability: Durability) => durability.noteAppended(logIndex(3)),
+    truncate: (durability: Durability) => durability.noteTruncated(logIndex(2)),
+    install: (durability: Durability) => durability.noteSnapshot(snapshot),
+  };
+
+  it.each([
+    ['append', 'truncate'],
+    ['append', 'install'],
+    ['truncate', 'install'],
+  ] as const)('is a bug: %s, then %s', (first, second) => {
+    const { durability } = new Disk();
+    CHANGES[first](durability);
+    expect(() => CHANGES[second](durability)).toThrow(InvariantViolation);
+  });
+});

@@ -281,3 +281,30 @@ describe('up-to-date logs, Raft §5.4.1', () => {
     );
   });
 });
+
+describe('a compacted log', () => {
+  it.each([0, 2, 7])('finds ranges by size as a walk does, from base %i', (base) => {
+    const log = newLog(entriesOfTerms(...Array<number>(10).fill(1)));
+    log.compactTo(position(base, 1));
+    const size = entrySizeBytes(commandEntry(1, 1));
+    for (let bytes = 0; bytes <= 11 * size; bytes += size / 2) {
+      const count = Math.floor(bytes / size);
+      expect(log.startWithin(log.lastIndex, bytes)).toBe(Math.max(base, 10 - count));
+      expect(log.lastIndexWithin(log.firstIndex, bytes)).toBe(Math.min(10, base + count));
+    }
+  });
+
+  it('gives no range that begins at its base, even one that it gave before', () => {
+    const log = newLog(entriesOfTerms(1, 1, 1));
+    const slice = () => log.slice(logIndex(1), logIndex(1));
+    slice();
+    log.compactTo(position(1, 1));
+    expect(slice).toThrow(InvariantViolation);
+  });
+
+  it('lists the membership at its base once', () => {
+    const log = newLog([membershipEntry(1, 1, [N2])]);
+    log.compactTo(position(1, 1));
+    expect(log.membershipHistory).toEqual([{ index: 1, membership: membershipOf([N2]) }]);
+  });
+});

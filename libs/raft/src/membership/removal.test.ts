@@ -16,6 +16,7 @@ import {
   N3,
   N4,
   preVoteRequest,
+  snapshotAt,
   THREE_NODES,
   voteRequest,
 } from '../test-support/raft-builders.js';
@@ -200,5 +201,38 @@ describe('a node without a vote that hears no leader', () => {
     expect(node.status.role).toBe('follower');
     node.receive(N2, { type: 'timeoutNow', term: term(1) });
     expect(node.status).toMatchObject({ role: 'follower', currentTerm: 1 });
+  });
+});
+
+describe('the limits of a notice', () => {
+  const others = membershipOf([N2, N3]);
+  const isRemoved = (node: LoneNode) => node.outcomes.some(({ type }) => type === 'removed');
+
+  it('reach a node whose entry at the index of the notice still lists it', () => {
+    const node = new LoneNode({ membership: others, entries: [naming(1, 1, membershipOf(THREE_NODES))] });
+    node.receive(N2, notice(2, 1));
+    expect(isRemoved(node)).toBe(true);
+  });
+
+  it('spare a node that knows a later entry which lists it to be committed', () => {
+    const node = new LoneNode();
+    const entries = [naming(1, 1, others), naming(2, 1, membershipOf(THREE_NODES))];
+    node.receive(N2, appendRequest({ term: 1, entries, leaderCommit: 2 }));
+    node.receive(N2, notice(2, 1));
+    expect(isRemoved(node)).toBe(false);
+  });
+
+  it('spare the leader of its term', () => {
+    const node = settledLeader(membershipOf(THREE_NODES));
+    node.receive(N2, notice(1, 1));
+    expect(isRemoved(node)).toBe(false);
+  });
+
+  it('leave a removed node silent when a peer connects or sends a snapshot', () => {
+    const node = new LoneNode();
+    node.receive(N2, notice(1, 1));
+    node.step({ type: 'peerUp', peer: N2 });
+    expect(node.advance(ELECTION_TIMEOUT_MS)).toEqual([]);
+    expect(node.step({ type: 'snapshotReceived', from: N2, term: term(1), snapshot: snapshotAt(5, 1) })).toEqual([]);
   });
 });
