@@ -56,6 +56,7 @@ export class PeerVersions implements PeerTransport {
         else handlers.onMessage(from, message);
       },
       onTransfer: (peer, kind) => handlers.onTransfer?.(peer, kind),
+      onSlowInflow: () => undefined,
       onPeerUp: (peer) => {
         this.peers.set(peer, null);
         this.ask(peer);

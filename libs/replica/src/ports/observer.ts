@@ -11,8 +11,6 @@ export interface ReplicaObserver {
    * tasks, such as timing leases, may run from now until the next `roleChanged`.
    */
   leadershipReady?(term: Term): void;
-  /** Never called: a leader that hears no majority steps down. */
-  doubtChanged?(isInDoubt: boolean): void;
   /** Called after each batch of entries is applied. */
   applied?(appliedIndex: LogIndex): void;
   persisted?(batch: { readonly entryCount: number; readonly byteCount: number; readonly durationMs: number }): void;

@@ -93,7 +93,7 @@ export interface PeerTransportHandlers {
    * `bulk` at both ends, and keeps it from being repeated.
    */
   onTransfer?(peer: NodeId, kind: 'incoming' | 'outgoing' | 'bulk'): void;
-  /** The replica does not provide it, so a transport need not report slow uploads. */
+  /** Does nothing. It remains for transports that were written for 0.8. */
   onSlowInflow?(forMs: number): void;
 }
 
