@@ -4,6 +4,7 @@ import { Client } from 'pg';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createDatabase, queryOnce, testPostgres, urlOfDatabase } from '../../../../test/support/postgres.js';
 import { TcpProxy } from '../../../../test/support/tcp-proxy.js';
+import { createPlainDatabase } from '../test-support/cut-points.js';
 import { keyOf, META, metaOf, RowDatabase, rowOf } from '../test-support/row-database.js';
 
 const VIEW_BYTES = 1_000;
@@ -69,14 +70,9 @@ async function readRows(checkpoints: CheckpointStore): Promise<number[]> {
 
 describe('a node whose database has no connection left for others', () => {
   it('saves its checkpoints on the connection that it opened at startup', async () => {
-    const url = new URL(await createDatabase());
-    await queryOnce(url.href, `CREATE ROLE node LOGIN PASSWORD 'secret'`);
-    await queryOnce(url.href, `GRANT CREATE ON DATABASE ${url.pathname.slice(1)} TO node`);
-    const administrator = url.href;
-    url.username = 'node';
-    url.password = 'secret';
-    await using node = await RowDatabase.create(async () => url.href);
-    await queryOnce(administrator, 'ALTER ROLE node CONNECTION LIMIT 0');
+    const url = await createPlainDatabase();
+    await using node = await RowDatabase.create(async () => url);
+    await queryOnce(await createDatabase(), `ALTER ROLE ${new URL(url).username} CONNECTION LIMIT 0`);
     expect(await outcomeOf(node.save(2, [rowOf(META, 1)]))).toBe('saved');
   });
 });
