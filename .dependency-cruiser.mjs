@@ -243,6 +243,7 @@ export default {
       '^test/simulator/',
       [
         'test/simulator/',
+        'libs/bytes/',
         'libs/storage-memory/',
         'libs/raft/',
         'libs/replica/',
