@@ -1,6 +1,7 @@
 // The measured figures, from the data that `npm run bench -- publish` writes.
 import { formatValue, QUANTITIES, type Quantity } from '../../../../tools/bench/src/comparison/quantity.js';
 import type { ResultFile } from '../../../../tools/bench/src/comparison/report/result-json.js';
+import { LOAD_TURN_MS } from '../../../../tools/bench/src/comparison/workload.js';
 import type { SystemName } from '../../../../tools/bench/src/peers/system.js';
 import {
   DATA_FILE,
@@ -41,7 +42,7 @@ export function performanceSections(data: PublishedData = readData()): Record<st
 function origin({ version, loopback: { mode, machine } }: PublishedData): string {
   if (mode === 'quick')
     return `**Latchkey ${version} has not been measured in full yet.** ${code('npm run bench -- publish')} does that.`;
-  return `Measured on Latchkey ${version}. All servers and clients shared ${machine.cores} cores (${machine.cpu}), so read the figures as ratios. A blank was not measured.`;
+  return `Measured on Latchkey ${version}. All servers and clients shared ${machine.cores} cores (${machine.cpu}), so read the figures as ratios. Each is a median, and ± gives the furthest round. A blank was not measured.`;
 }
 
 function figureTable(run: ResultFile, figures: readonly Figure[], wanted?: readonly SystemName[]): string {
@@ -51,7 +52,7 @@ function figureTable(run: ResultFile, figures: readonly Figure[], wanted?: reado
   const rows = figures.map(([label, workload, quantity]) => {
     const row = run.results.find((each) => each.workload === workload && each.quantity === quantity);
     if (row === undefined && run.failures.length === 0) throw new Error(`${DATA_FILE} lacks "${label}"; measure again`);
-    return [label, ...systems.map(({ name }) => cell(quantity, row?.medians[name]))];
+    return [label, ...systems.map(({ name }) => cell(quantity, row?.medians[name]) + spread(row?.spreads[name]))];
   });
   const headings = systems.map(
     ({ name, isReplicated }) => COLUMNS[name] + (isReplicated === false ? ' (not replicated)' : ''),
@@ -59,6 +60,8 @@ function figureTable(run: ResultFile, figures: readonly Figure[], wanted?: reado
   // The figures of a smoke test would mislead.
   return run.mode === 'quick' ? '' : table(['Measure', ...headings], rows);
 }
+
+const spread = (percent = 0): string => (percent === 0 ? '' : ` ±${percent}%`);
 
 function cell(quantity: Quantity, value: number | undefined): string {
   if (value === undefined) return '';
@@ -70,7 +73,7 @@ function cell(quantity: Quantity, value: number | undefined): string {
 function method({ command, commit, hasJemalloc, loopback, delayed }: PublishedData): string {
   const { machine, settings, startedAt, systems, skipped } = loopback;
   const runs = [loopback, delayed];
-  const rounds = runs.flatMap(({ results }) => results).flatMap((row) => (row.workload === 'idle' ? [] : row.rounds));
+  const rounds = runs.flatMap(({ results }) => results).map((row) => row.rounds);
   const versions = systems.flatMap(({ name, version }) => {
     const program = new Map([
       ['lease-table', 'Postgres'],
@@ -84,7 +87,7 @@ function method({ command, commit, hasJemalloc, loopback, delayed }: PublishedDa
   return [
     `**Run:** ${code(command)} at commit ${commit}, on ${startedAt.slice(0, 10)} ([data](benchmarks/results.json)).`,
     `**Machine:** ${machine.memoryGiB} GiB, and a load average of ${delayed.machine.loadBefore} at the start. Node ${machine.node} ${hasJemalloc ? 'with' : 'without'} [jemalloc](memory.md#runtime-settings), ${versions.join(', ')}.`,
-    `**Rounds per median:** ${[...new Set([Math.min(...rounds), Math.max(...rounds)])].join(' to ')}, in turns of about ${settings.timeScale} s. Idle figures are one reading.`,
+    `**Rounds per median:** ${[...new Set([Math.min(...rounds), Math.max(...rounds)])].join(' to ')}, in turns of ${(LOAD_TURN_MS * settings.timeScale) / 1_000} s under load.`,
     ...(rising.size === 0 ? [] : [`**Not steady after some warm-up:** ${[...rising].join('; ')}.`]),
     ...skipped.map(({ name }) => `**Not installed:** ${name}.`),
     ...runs

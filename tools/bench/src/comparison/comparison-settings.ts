@@ -1,21 +1,17 @@
 /** The size of a comparison. */
 export type ComparisonSettings = {
   readonly rounds: number;
-  /** The time that the workloads share. One that has used its share ends after `MIN_PACED_ROUNDS`. */
-  readonly budgetMs?: number;
   /** Multiplies the length of turns and warm-up windows. */
   readonly timeScale: number;
   readonly maxWarmUpWindows: number;
   readonly keys: number;
-  /** Keys in the stage that measures the restart. */
+  /** Keys in the stage with a large store. */
   readonly largeKeys: number;
   readonly sessions: number;
   /** The delay that was asked for between hosts, and the round trip that was then measured. */
   readonly roundTripMs?: number;
   readonly echoMs?: number;
 };
-
-export const MIN_PACED_ROUNDS = 3;
 
 export const FULL_SETTINGS: ComparisonSettings = {
   rounds: 9,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { SystemName } from '../peers/system.js';
-import { FULL_SETTINGS, type ComparisonSettings } from './comparison-settings.js';
+import { FULL_SETTINGS } from './comparison-settings.js';
 import { samplesOf } from './quantity.js';
 import { runComparison } from './run-comparison.js';
 import { warmUp } from './warm-up.js';
@@ -11,7 +11,6 @@ import { everydayLock } from './workloads/everyday-lock.js';
 async function eventsOf(
   onTurn: (system: SystemName, title: string) => void,
   stop = new AbortController(),
-  settings: Partial<ComparisonSettings> = { rounds: 2 },
 ): Promise<string[]> {
   const events: string[] = [];
   let title = '';
@@ -21,7 +20,7 @@ async function eventsOf(
         workload: { ...contendedLock, title: name },
         systems: ['latchkey', 'etcd'],
       })),
-      settings: { ...FULL_SETTINGS, ...settings },
+      settings: { ...FULL_SETTINGS, rounds: 2 },
       signal: stop.signal,
       launch: (system) => ({
         run: (step) => {
@@ -49,14 +48,6 @@ describe('comparison', () => {
     expect(events.join(', ')).toBe(
       'a etcd: broken, stop etcd, a latchkey, a latchkey, b latchkey, b etcd, b etcd, b latchkey, stop latchkey, stop etcd',
     );
-  });
-
-  it.each([
-    [0, 3],
-    [3_600_000, 9],
-  ])('with a budget of %i ms, runs %i rounds', async (budgetMs, rounds) => {
-    const events = await eventsOf(() => undefined, undefined, { budgetMs });
-    expect(events.filter((event) => event === 'b etcd')).toHaveLength(rounds);
   });
 
   it('runs the everyday load once, on all systems together but evenly staggered, with no warm-up', async () => {

@@ -1,5 +1,5 @@
 import type { SystemName } from '../peers/system.js';
-import { MIN_PACED_ROUNDS, type ComparisonSettings } from './comparison-settings.js';
+import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
 import type { Step, SystemRunner } from './system-process.js';
 import { warmUp, type WarmUp } from './warm-up.js';
@@ -9,6 +9,7 @@ import { STAGES, type Stage, type Workload } from './workload.js';
 const STEP_LIMIT_MS: Readonly<Record<Stage, number>> = {
   everyday: 90_000,
   load: 90_000,
+  loss: 90_000,
   rest: 400_000,
   sessions: 400_000,
   large: 400_000,
@@ -35,18 +36,15 @@ export type ComparisonListener = {
 };
 
 /**
- * Warms up each system, then lets the systems take short turns, so that a change in the machine's speed affects them all.
+ * Warms up each system, then lets the systems take turns, so that a change in the machine's speed affects them all.
  * A system that fails leaves the workload, and gets a new cluster for the next one.
  */
 export async function runComparison(plan: ComparisonPlan, listener: ComparisonListener): Promise<void> {
-  const endMs = performance.now() + (plan.settings.budgetMs ?? Infinity);
-  let contestsLeft = plan.contests.flatMap(separateSessions).length;
   for (const stage of STAGES) {
     const contests = plan.contests.filter(({ workload }) => workload.stage === stage).flatMap(separateSessions);
     const runners = new Map<SystemName, SystemRunner>();
     for (const [position, contest] of contests.entries()) {
-      await new ContestRun(contest, runners, plan, listener).run((endMs - performance.now()) / contestsLeft);
-      contestsLeft -= 1;
+      await new ContestRun(contest, runners, plan, listener).run();
       const needed = contests.slice(position + 1).flatMap(({ systems }) => systems);
       const finished = [...runners].filter(([system]) => !needed.includes(system));
       await Promise.all(finished.map(([, runner]) => runner.stop()));
@@ -71,8 +69,7 @@ class ContestRun {
     private readonly listener: ComparisonListener,
   ) {}
 
-  async run(shareMs: number): Promise<void> {
-    const endMs = performance.now() + shareMs;
+  async run(): Promise<void> {
     const { workload, systems } = this.contest;
     this.listener.began(workload.title);
     await Promise.all(systems.map((system) => this.#step(system, { type: 'start', title: workload.title })));
@@ -80,8 +77,6 @@ class ContestRun {
     const rounds =
       workload.isWarmUpOnly === true ? 0 : Math.min(this.plan.settings.rounds, workload.maxRounds ?? Infinity);
     for (let round = 0; round < rounds; round += 1) {
-      // An odd count has a true median.
-      if (round >= MIN_PACED_ROUNDS && round % 2 === 1 && performance.now() >= endMs) break;
       // No system always follows the same other one, whose background work may still be running.
       await this.#round(round % 2 === 0 ? systems : systems.toReversed());
     }

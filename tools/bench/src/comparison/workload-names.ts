@@ -8,6 +8,7 @@ export const WORKLOAD_NAMES = {
   watchCeiling: '100 watchers, most events',
   leaderKilled: 'leader killed under 100 puts/s',
   leaderHung: 'leader hung under 100 puts/s',
+  largeTakeover: 'leader killed under 100 puts/s, large key space',
   growth: (operation: LoadOperation) => `${operation}, 64 in flight, large key space`,
   fleet: (operation: LoadOperation, clients: number) => `${operation}, ${clients} clients`,
   http: (operation: LoadOperation) => `HTTP ${operation}, 64 clients`,

@@ -4,8 +4,11 @@ import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
 
 /** The workloads of a stage share one cluster per system. */
-export const STAGES = ['everyday', 'load', 'rest', 'sessions', 'large'] as const;
+export const STAGES = ['everyday', 'load', 'loss', 'rest', 'sessions', 'large'] as const;
 export type Stage = (typeof STAGES)[number];
+
+/** Shorter turns of load differ by a factor of two. */
+export const LOAD_TURN_MS = 3_000;
 
 export const LATCHKEY_SYSTEMS: readonly SystemName[] = ['latchkey', 'embedded', 'one-postgres'];
 /** The systems that sync a write before they acknowledge it, on a majority if they replicate. */

@@ -5,19 +5,14 @@ import { Command } from 'commander';
 import { JEMALLOC_SETTINGS, withRuntimeSettings } from '../../../../apps/cli/src/supervisor/node-runtime.js';
 import type { CompareFlags } from '../comparison/compare-command.js';
 import type { ResultFile } from '../comparison/report/result-json.js';
-import { DATA_FILE, TABLES, type PublishedData } from './published-figures.js';
+import { DATA_FILE, LARGE_KEYS, TABLES, type PublishedData } from './published-figures.js';
 
-const FULL = { timeScale: 0.4, maxWarmUpWindows: 5 };
+const FULL = { rounds: 5, maxWarmUpWindows: 5, largeKeys: LARGE_KEYS };
 const QUICK = { quick: true, timeScale: 0.1 };
-/**
- * Seconds from the start. A run takes fewer rounds to end near `aim`, and is cut off at `limit`. The gap is for the
- * failovers, whose rounds are long. The rest of nine minutes is for the build and the pages.
- */
-const SCHEDULE = { delayed: { aim: 95, limit: 150 }, loopback: { aim: 390, limit: 510 } };
 
 export function publishCommand(): Command {
   return new Command('publish')
-    .description('Measures the figures of the manual and the README, and rewrites them; nine minutes, as root.')
+    .description('Measures the figures of the manual and the README, and rewrites them; half an hour, as root.')
     .option('--quick', 'a smoke test, which the pages label as one')
     .action(publish);
 }
@@ -42,15 +37,13 @@ function publish({ quick = false }: { readonly quick?: boolean }): void {
   process.exitCode = 1;
 }
 
-function measure(name: keyof typeof SCHEDULE, flags: Partial<CompareFlags>): ResultFile {
+function measure(name: 'delayed' | 'loopback', flags: Partial<CompareFlags>): ResultFile {
   const out = join('dist', 'benchmarks', name);
   const file = join(out, 'results.json');
   const plan: Partial<CompareFlags> = {
     ...flags,
     out,
     only: TABLES[name].map(([, workload]) => workload),
-    budgetMs: Math.round(SCHEDULE[name].aim - process.uptime()) * 1_000,
-    minutes: (SCHEDULE[name].limit - process.uptime()) / 60,
   };
   rmSync(file, { force: true });
   spawnSync(process.execPath, [process.argv[1] ?? '', 'compare', '--plan', JSON.stringify(plan)], { stdio: 'inherit' });

@@ -1,8 +1,10 @@
 import type { Quantity } from '../comparison/quantity.js';
 import type { ResultFile } from '../comparison/report/result-json.js';
 import { WORKLOAD_NAMES } from '../comparison/workload-names.js';
+import { ROUND_KEYS } from '../comparison/workloads/leader-loss.js';
 
 export const DATA_FILE = 'docs/reference/benchmarks/results.json';
+export const LARGE_KEYS = 700_000;
 
 /** The content of `DATA_FILE`. Each run records its machine and its settings. */
 export type PublishedData = {
@@ -16,12 +18,14 @@ export type PublishedData = {
 
 export type Figure = readonly [label: string, workload: string, quantity: Quantity];
 
-const { load, fleet, contended, leaderKilled, idle, memory } = WORKLOAD_NAMES;
+const { load, fleet, contended, leaderKilled, largeTakeover, idle, memory } = WORKLOAD_NAMES;
+
+const keysText = (count: number): string => `${count.toLocaleString('en-US')} keys`;
 
 const LOCK_RATE: Figure = ['Lock pairs a second, 64 clients', fleet('lock and unlock', 64), 'perSecond'];
 const LOCK_TIME: Figure = ['One lock pair, median', load('lock and unlock', 1), 'p50Ms'];
 const HANDOFFS: Figure = ['Handoffs a second, 32 waiters', contended, 'perSecond'];
-const PAUSE: Figure = ['Pause of writes, leader killed', leaderKilled, 'gapMs'];
+const PAUSE: Figure = [`Pause of writes, leader killed, ${keysText(ROUND_KEYS)}`, leaderKilled, 'gapMs'];
 const MEMORY: Figure = ['Memory of all servers under load', memory, 'memoryMiB'];
 
 /** The rows of each table. `publish` runs only the workloads that they need. */
@@ -37,6 +41,7 @@ export const TABLES = {
     ['… to the oldest waiter', contended, 'oldestPercent'],
     PAUSE,
     ['… failed writes', leaderKilled, 'failedWrites'],
+    [`… pause with ${keysText(LARGE_KEYS)}`, largeTakeover, 'gapMs'],
     ['Idle CPU, of one core', idle, 'cpuPercent'],
     MEMORY,
     ['… when new and idle', idle, 'memoryMiB'],

@@ -4,6 +4,7 @@ import type { ResultRow } from '../comparison-results.js';
 import type { ComparisonSettings } from '../comparison-settings.js';
 import type { Machine } from '../../../../../test/support/measuring/machine.js';
 import { QUANTITIES, type Quantity } from '../quantity.js';
+import { deviationPercent } from '../spread.js';
 
 export type ComparisonReport = {
   /** ISO 8601, UTC. */
@@ -32,6 +33,8 @@ export type ResultFile = Omit<ComparisonReport, 'rows' | 'warmUps'> & {
     readonly quantity: Quantity;
     readonly rounds: number;
     readonly medians: Partial<Record<SystemName, number>>;
+    /** How far the furthest round is from the median, in percent of it. */
+    readonly spreads: Partial<Record<SystemName, number>>;
   }[];
 };
 
@@ -44,6 +47,7 @@ export function resultJson({ rows, warmUps, ...report }: ComparisonReport): stri
     unit: QUANTITIES[quantity].unit,
     rounds: Math.min(...[...bySystem.values()].map(({ values }) => values.length)),
     medians: Object.fromEntries([...bySystem].map(([system, { median }]) => [system, Number(median.toFixed(3))])),
+    spreads: Object.fromEntries([...bySystem].map(([system, spread]) => [system, deviationPercent(spread)])),
   }));
   const fields = Object.entries({ ...report, unsteady, results } satisfies ResultFile).map(
     ([name, value]) => `  "${name}": ${fieldJson(value)}`,

@@ -5,7 +5,7 @@ import { contendedLock } from './contended-lock.js';
 import { everydayLock } from './everyday-lock.js';
 import { clusterWarmUp, FLEET_WORKLOADS, HTTP_WORKLOADS } from './fleet-workloads.js';
 import { idleCost, idleSessions } from './idle-cost.js';
-import { LEADER_LOSS_WORKLOADS } from './leader-loss.js';
+import { largeTakeover, LEADER_LOSS_WORKLOADS } from './leader-loss.js';
 import { GROWTH_WORKLOADS, heaviestLoad, LOAD_WORKLOADS } from './load-workloads.js';
 import { restart } from './restart.js';
 import { restedMemory } from './rested-memory.js';
@@ -26,6 +26,7 @@ export const ALL_WORKLOADS: readonly Workload[] = [
   restedMemory,
   idleSessions,
   ...GROWTH_WORKLOADS,
+  largeTakeover,
   restart,
 ];
 

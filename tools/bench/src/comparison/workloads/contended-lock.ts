@@ -1,7 +1,7 @@
 import type { Client } from '../../peers/system.js';
 import { samplesOf, type Sample } from '../quantity.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
-import type { Workload } from '../workload.js';
+import { LOAD_TURN_MS, type Workload } from '../workload.js';
 import { closeAll } from './crowd.js';
 import { connectFleet } from './fleet-workloads.js';
 import { LockQueueObserver } from './lock-queue-observer.js';
@@ -16,7 +16,7 @@ export const contendedLock: Workload = {
   stage: 'load',
   needs: ['lock'],
   warmUpWindowMs: 1_500,
-  turnMs: 1_200,
+  turnMs: LOAD_TURN_MS,
   start: async ({ cluster, client }) => {
     await client.prepareLocks([LOCK_NAME]);
     const clients = await connectFleet(cluster, WAITERS);

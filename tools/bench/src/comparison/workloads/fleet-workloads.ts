@@ -1,6 +1,6 @@
 import type { Client, Cluster, KeyValueClient } from '../../peers/system.js';
 import { ABILITY_OF, LOAD_OPERATIONS, WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
-import { DURABLE_SYSTEMS, type Trial, type Workload } from '../workload.js';
+import { DURABLE_SYSTEMS, LOAD_TURN_MS, type Trial, type Workload } from '../workload.js';
 import { closeAll, openMany } from './crowd.js';
 import { callerOf, keyValueCaller, loadTrial, prepare, type Caller } from './load-trial.js';
 
@@ -16,7 +16,7 @@ function fleet(operation: LoadOperation, size: number): Workload {
     stage: 'load',
     needs: [ABILITY_OF[operation]],
     warmUpWindowMs: 1_500,
-    turnMs: 1_200,
+    turnMs: LOAD_TURN_MS,
     start: async (context) => {
       await prepare(context, operation);
       const clients = await connectFleet(context.cluster, size);
@@ -60,7 +60,7 @@ export const HTTP_WORKLOADS: readonly Workload[] = (['put', 'get'] as const).map
   stage: 'load',
   needs: ['http'],
   warmUpWindowMs: 1_500,
-  turnMs: 1_000,
+  turnMs: LOAD_TURN_MS,
   start: async (context) => {
     await prepare(context, operation);
     const leader = await context.cluster.settledLeader();

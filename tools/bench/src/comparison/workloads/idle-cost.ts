@@ -6,21 +6,22 @@ import { WORKLOAD_NAMES } from '../workload-names.js';
 import { LATCHKEY_SYSTEMS, type Workload } from '../workload.js';
 import { openMany } from './crowd.js';
 
-const SETTLE_MS = 20_000;
+/** A new process compiles code and shrinks its heap for about a minute. */
+const SETTLE_MS = 60_000;
 /** The default of Latchkey's SDK. */
 const SESSION_TTL_MS = 10_000;
 
-/** What freshly started servers cost without clients. */
+/** What new servers cost without clients. */
 export const idleCost: Workload = {
   name: 'idle',
   title: WORKLOAD_NAMES.idle,
   stage: 'load',
   needs: [],
   systems: [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd', 'zookeeper', 'redlock'],
-  // One long turn of all systems together, because the kernel counts CPU time in steps of 10 ms.
+  // Long turns of all systems together, because the kernel counts CPU time in steps of 10 ms.
   turnMs: 30_000,
   callIntervalMs: 0,
-  maxRounds: 1,
+  maxRounds: 3,
   start: async ({ cluster, settings }) => {
     await sleep(SETTLE_MS * settings.timeScale);
     return { turn: (durationMs) => measureIdle(cluster, WORKLOAD_NAMES.idle, durationMs) };

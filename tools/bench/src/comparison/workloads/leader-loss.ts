@@ -18,7 +18,7 @@ const WRITES_AFTER = 100;
 const GAP_LIMIT_MS = 20_000;
 const ROUND_LIMIT_WRITES = (GAP_LIMIT_MS / 1000) * WRITES_PER_SECOND;
 /** More than the writes of one round, so that each has a key of its own and can be checked. */
-const ROUND_KEYS = 3_000;
+export const ROUND_KEYS = 3_000;
 const CHECKED_WRITES = 100;
 const CHECK_LIMIT_MS = 60_000;
 /** Whether a write is lost, or was only not seen yet. */
@@ -35,7 +35,8 @@ const signal = (name: NodeJS.Signals) => (leader: Member) => void process.kill(l
 const leaderLoss = (isOptional: boolean, loss: Loss, name: string): Workload => ({
   name,
   title: loss.workload,
-  stage: 'load',
+  // A new cluster, because a takeover loads whatever earlier workloads have written.
+  stage: 'loss',
   needs: ['kv', 'leader'],
   systems: DURABLE_SYSTEMS,
   isOptional,
@@ -48,14 +49,26 @@ const leaderLoss = (isOptional: boolean, loss: Loss, name: string): Workload => 
   },
 });
 
+const KILL = { lose: signal('SIGKILL'), mend: () => undefined };
+
 export const LEADER_LOSS_WORKLOADS: readonly Workload[] = [
-  leaderLoss(
-    false,
-    { workload: WORKLOAD_NAMES.leaderKilled, lose: signal('SIGKILL'), mend: () => undefined },
-    'failover',
-  ),
+  leaderLoss(false, { ...KILL, workload: WORKLOAD_NAMES.leaderKilled }, 'failover'),
   leaderLoss(true, { workload: WORKLOAD_NAMES.leaderHung, lose: signal('SIGSTOP'), mend: signal('SIGCONT') }, 'hang'),
 ];
+
+const largeLoss = leaderLoss(true, { ...KILL, workload: WORKLOAD_NAMES.largeTakeover }, 'takeover');
+
+/** A standby loads the store when it takes over, whereas a follower has it in memory. */
+export const largeTakeover: Workload = {
+  ...largeLoss,
+  stage: 'large',
+  systems: ['one-postgres'],
+  maxRounds: 3,
+  start: async (context) => {
+    await fill(context);
+    return largeLoss.start(context);
+  },
+};
 
 async function measureRound(cluster: Cluster, round: Round, loss: Loss): Promise<readonly Sample[]> {
   const leader = await cluster.settledLeader();

@@ -1,6 +1,6 @@
 import { measureMemory } from '../cpu-meter.js';
 import { ABILITY_OF, WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
-import { DURABLE_SYSTEMS, LATCHKEY_SYSTEMS, type Workload } from '../workload.js';
+import { DURABLE_SYSTEMS, LATCHKEY_SYSTEMS, LOAD_TURN_MS, type Workload } from '../workload.js';
 import { callerOf, loadTrial, prepare } from './load-trial.js';
 
 /** One client with so many calls in flight. */
@@ -17,7 +17,7 @@ function oneClient(
     needs: [ABILITY_OF[operation]],
     systems: DURABLE_SYSTEMS,
     warmUpWindowMs: 1_000,
-    turnMs: 1_000,
+    turnMs: LOAD_TURN_MS,
     start: async (context) => {
       await prepare(context, operation);
       const caller = callerOf(context.client, context.keys, operation);
