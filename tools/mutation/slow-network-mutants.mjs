@@ -135,6 +135,14 @@ export const SLOW_NETWORK_MUTANTS = [
     tests: ['test/e2e/cluster/slow-network.test.ts', '--testNamePattern=through an upload'],
   },
   {
+    id: 'large-tls-records',
+    breaks: 'a peer sees no progress within a TLS record',
+    file: 'libs/transport-socketio/src/links/peer-link.ts',
+    find: 'TLS_RECORD_BYTES = 4 * 1024',
+    replace: 'TLS_RECORD_BYTES = 16 * 1024',
+    tests: ['libs/transport-socketio/src/slow-link.system.test.ts', '--testNamePattern=with TLS'],
+  },
+  {
     id: 'scrub-fills-link',
     breaks: 'the scrub takes most of a narrow link',
     file: 'libs/node-service/src/cluster/store-scrubber.ts',

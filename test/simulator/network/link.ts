@@ -17,7 +17,7 @@ export class Link {
   isBlocked = false;
   /** Everything that is sent waits until this time. */
   cloggedUntilMs = 0;
-  readonly channels = { main: new Bottleneck(), bulk: new Bottleneck() };
+  readonly channels = { main: new Bottleneck(4 * 1024), bulk: new Bottleneck() };
   private lastArrivalMs = 0;
 
   arrivalMs(nowMs: number, behaviour: LinkBehaviour): number {

@@ -1,3 +1,4 @@
+import { TLSSocket } from 'node:tls';
 import type { NodeId } from '@latchkey/raft';
 import type { PeerMessage, PeerTransportHandlers } from '@latchkey/replica';
 import { isBulkMessage } from '../codec/bulk-message-codec.js';
@@ -15,6 +16,12 @@ import type { HandshakeIdentity } from '../handshake/peer-handshake.js';
 import type { PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
 import { noPeerCounters } from '../peer-transport-observer.js';
+
+/**
+ * A receiver sees nothing of a TLS record until all of it has arrived. On a full link, one of the usual 16 KiB takes
+ * longer than an election timeout.
+ */
+const TLS_RECORD_BYTES = 4 * 1024;
 
 export type PeerLinkOptions = {
   readonly peer: NodeId;
@@ -149,6 +156,7 @@ export class PeerLink {
       warn: (message, details) => warn(`connection ${peer}`, message, details),
     });
     this.#connection = connection;
+    if (wire.tcp instanceof TLSSocket && !wire.tcp.destroyed) wire.tcp.setMaxSendFragment(TLS_RECORD_BYTES);
     watchPulse(wire, limits, (direction) => handlers.onTransfer?.(peer, direction));
     this.#bulk = this.#createBulkLink(wire);
     handlers.onPeerUp(peer);
