@@ -1,4 +1,3 @@
-import { getMaxListeners } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import { microtasksDone } from '../../../../test/support/virtual-clock.js';
 import { StartedWork } from './started-work.js';
@@ -30,7 +29,10 @@ describe('the register of work', () => {
 
   it('lets any number of jobs listen for the shutdown without a warning', () => {
     const { shutdown, ending } = new StartedWork();
-    // Later versions of Node have no limit to begin with.
-    for (const { signal } of [shutdown, ending]) expect([0, Infinity]).toContain(getMaxListeners(signal));
+    using emitWarning = vi.spyOn(process, 'emitWarning');
+    // Node 20 warns of the eleventh listener. Later versions have no limit to begin with.
+    for (const { signal } of [shutdown, ending])
+      for (let count = 0; count < 20; count += 1) signal.addEventListener('abort', () => count);
+    expect(emitWarning).not.toHaveBeenCalled();
   });
 });
