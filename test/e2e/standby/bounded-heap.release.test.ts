@@ -2,6 +2,7 @@
 // @module-tag posix
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { expect, it } from 'vitest';
 import { MAX_ENDED_LEASES } from '../../../libs/state-machine/src/limits.js';
@@ -11,6 +12,7 @@ import { clientOf, PairProcess } from './pair.js';
 
 const MIB = 2 ** 20;
 const WORKERS = 64;
+const TTL_MS = 10_000;
 /** The soak takes and ends as many leases in an hour. */
 const ROUNDS_PER_HOUR = 1_800;
 const ROUNDS_PER_GUEST = 16;
@@ -46,14 +48,14 @@ async function repeat(count: number, work: (name: number) => Promise<unknown>): 
 
 /** Adds one hold to the lock history, and one lease to the ended ones. */
 async function timedHold(client: Latchkey, name: number): Promise<void> {
-  await (await client.timedLock(`timed/${name}`, { ttlMs: 60_000 }).acquire()).release();
+  await (await client.timedLock(`timed/${name}`, { ttlMs: TTL_MS }).acquire()).release();
 }
 
 /** Work like the soak's, on new names. It leaves no live data. */
 async function round(client: Latchkey, guestUrl: string, name: number): Promise<void> {
   const key = `keys/${name}`;
   const watch = client.kv.watch(key);
-  const [lease] = await Promise.all([client.lease({ ttlMs: 60_000 }), watch.opened, timedHold(client, name)]);
+  const [lease] = await Promise.all([client.lease({ ttlMs: TTL_MS }), watch.opened, timedHold(client, name)]);
   await client.kv.put(key, 'x'.repeat(200), { lease: lease.id });
   await Promise.all([client.kv.get(key), watch.next()]);
   await Promise.all([watch.return(), lease.revoke()]);
@@ -75,6 +77,8 @@ it('stops growing the heap of the active process once its histories are full', a
   const client = await clientOf(active);
   const afterHours = async (hours: number): ReturnType<typeof heapOf> => {
     await repeat(hours * ROUNDS_PER_HOUR, (name) => round(client, standby.url, name));
+    // The lessor's queue keeps an ended lease until it would have been due, so a faster machine has more of them.
+    await setTimeout(TTL_MS);
     // The same history and log at each reading.
     await repeat(2_000, () => client.kv.put('last', 'x'));
     for (let entry = 0; entry < 300; entry += 1) await client.kv.put('last', 'x');
