@@ -53,3 +53,7 @@ accepted:
     - equivalent: The constructor replaces the position before anything reads it.
       mutants:
         - '-1 → +1'
+  apps/sdk/src/work/started-work.ts:
+    - equivalent: Node 24 does not warn of many listeners on a signal. On Node 20, the test of this file fails.
+      mutants:
+        - '{ setMaxListeners(0, this.shutdown.signal, this.ending.signal); } → {}'
