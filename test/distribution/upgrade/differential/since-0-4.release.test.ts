@@ -41,7 +41,7 @@ it('finds and shrinks the breaks of secrets between 0.4.0 and 0.5.0, which no re
   expect([...missing.keys()]).toEqual([]);
 });
 
-it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0'])(
+it.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'])(
   'finds only the listed differences between %s and this build',
   async (older) => {
     expect(await sweep({ older, newer: THIS_BUILD, client: THIS_BUILD }, SEEDS)).toEqual([]);
