@@ -54,6 +54,16 @@ export async function restartPostgres(): Promise<void> {
   await (server.starting = startPostgres(server.directory, port));
 }
 
+/** Turns on `pg_stat_statements` on the file's own server. @returns a reader of its entries, sorted */
+export async function trackStatements(): Promise<() => Promise<string[]>> {
+  const { url } = await started(ownServer());
+  await queryOnce(url, `ALTER SYSTEM SET shared_preload_libraries = 'pg_stat_statements'`);
+  await restartPostgres();
+  await queryOnce(url, 'CREATE EXTENSION pg_stat_statements');
+  const text = `SELECT query FROM pg_stat_statements WHERE query NOT LIKE '%pg_stat_statements%' ORDER BY query`;
+  return async () => (await queryOnce(url, text)).map(({ query }) => String(query));
+}
+
 export function urlOfDatabase(url: string, name: string): string {
   const changed = new URL(url);
   changed.pathname = `/${name}`;

@@ -2,7 +2,7 @@ import { invariant } from '@latchkey/raft';
 import { LogStoreError, type StateRow } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { CopiedTuples } from '../connection/statements/copied-tuples.js';
-import { copyOut } from '../connection/statements/statement-batch.js';
+import { copyOut, type Bind } from '../connection/statements/statement-batch.js';
 import { checksumOfRow } from './row-totals.js';
 
 /** Describes how to read a state table. Each Postgres tuple holds one or more state rows. */
@@ -72,7 +72,7 @@ export class RowSource {
 
   private async fetchSome(maxBytes: number): Promise<void> {
     const place = { generation: this.generation, after: this.after };
-    const query = tuplesQuery(this.table, place, { maxTuples: this.maxTuples, maxBytes });
+    const query = (bind: Bind): string => tuplesQuery(this.table, place, { maxTuples: this.maxTuples, maxBytes }, bind);
     const bytes = await copyOut(this.client, query, Math.ceil(maxBytes * (1 + FRAMING)) + SPARE_BYTES);
     this.tuples = new CopiedTuples(bytes, this.table.name);
     this.byteCount = bytes.length;
@@ -116,13 +116,15 @@ function tuplesQuery(
   { name, columns, order, byteCount }: RowTable,
   { generation, after }: { readonly generation: number; readonly after: Buffer | null },
   { maxTuples, maxBytes }: { readonly maxTuples: number; readonly maxBytes: number },
+  bind: Bind,
 ): string {
-  const behind = after === null ? '' : `AND ${order} > decode('${after.toString('hex')}', 'hex')`;
+  const behind = after === null ? '' : `AND ${order} > ${bind(`\\x${after.toString('hex')}`, 'bytea')}`;
   return `
     SELECT ${columns}
     FROM (
       SELECT ${columns}, ${byteCount} AS byte_count, sum(${byteCount}) OVER (ORDER BY ${order} ROWS UNBOUNDED PRECEDING) AS byte_sum
-      FROM (SELECT * FROM ${name} WHERE generation = ${generation} ${behind} ORDER BY ${order} LIMIT ${maxTuples}) AS first
+      FROM (SELECT * FROM ${name} WHERE generation = ${bind(generation, 'bigint')} ${behind}
+            ORDER BY ${order} LIMIT ${bind(maxTuples, 'bigint')}) AS first
     ) AS summed
     WHERE byte_sum - byte_count < ${maxBytes}
     ORDER BY ${order}`;

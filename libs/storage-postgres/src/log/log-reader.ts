@@ -3,7 +3,7 @@ import { LogStoreError } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
 import { readRecord, type CheckpointRecord } from '../checkpoint/checkpoint-record.js';
 import { CopiedTuples } from '../connection/statements/copied-tuples.js';
-import { copyOut, send, together } from '../connection/statements/statement-batch.js';
+import { copyOut, send, together, type Bind } from '../connection/statements/statement-batch.js';
 import { STATEMENT_TIMEOUT_MS } from '../connection/store-connection.js';
 import { checksumOfState, type DurableRow } from './durable-row.js';
 import { entriesOf, nameOf, type LogRow, type LogTail } from './log-row.js';
@@ -47,9 +47,11 @@ export const COLUMN_COUNT = 7;
 
 const READ_STATE = `SELECT epoch, current_term, voted_for, last_index, last_checksum, state_checksum FROM ${STORE_ROW}`;
 
-/** SQL for the rows that start after an index, and before another if there is one. */
-const rowsBetween = (after: string | number, before?: number): string =>
-  `${BATCH_TABLE} WHERE first_index > ${after}${before === undefined ? '' : ` AND first_index < ${before}`}`;
+/** SQL for the rows that start after an index, which may be SQL itself, and before another if there is one. */
+function rowsBetween(bind: Bind, after: string | number, before?: number): string {
+  const rows = `${BATCH_TABLE} WHERE first_index > ${typeof after === 'string' ? after : bind(after, 'bigint')}`;
+  return before === undefined ? rows : `${rows} AND first_index < ${bind(before, 'bigint')}`;
+}
 
 const boundedPage = (rows: string, maxBytes: number): string => `
   SELECT ${COLUMNS}
@@ -198,7 +200,7 @@ export async function readRowBefore(client: ClientBase, index: number): Promise<
  * @throws LogStoreError corrupt
  */
 export async function readPageAfter(client: ClientBase, index: number, maxBytes: number): Promise<LogRow[]> {
-  const query = boundedPage(rowsBetween(index), maxBytes);
+  const query = (bind: Bind): string => boundedPage(rowsBetween(bind, index), maxBytes);
   const copied = await copyOut(client, query, 2 * maxBytes, STATEMENT_TIMEOUT_MS);
   const tuples = new CopiedTuples(copied, BATCH_TABLE);
   const rows: LogRow[] = [];
@@ -232,7 +234,7 @@ function stateFrom(columns: StateColumns | undefined, epoch: number | null): Dur
 
 /** The server limits its size, because nothing is known about the rows yet. A short log needs no other page. */
 function readFirstPage(client: ClientBase, after: string | number, before?: number): Promise<Buffer> {
-  return copyOut(client, boundedPage(rowsBetween(after, before), FIRST_PAGE_BYTES), PAGE_BYTES);
+  return copyOut(client, (bind) => boundedPage(rowsBetween(bind, after, before), FIRST_PAGE_BYTES), PAGE_BYTES);
 }
 
 /** Verifies a row, and adds its entries after the base to `entries`. Their data points into the fetched buffers. */
@@ -263,7 +265,8 @@ async function readLog(
     if (rowCount < pageRows && (copied !== firstPage || copied.length < FIRST_PAGE_BYTES)) return tail;
     const fitting = Math.floor((PAGE_FILL * PAGE_BYTES * rowCount) / copied.length);
     pageRows = Math.min(MAX_PAGE_ROWS, Math.max(MIN_PAGE_ROWS, fitting));
-    const query = `SELECT ${COLUMNS} FROM ${rowsBetween(tail.lastIndex, before)} ORDER BY first_index LIMIT ${pageRows}`;
+    const query = (bind: Bind): string =>
+      `SELECT ${COLUMNS} FROM ${rowsBetween(bind, tail.lastIndex, before)} ORDER BY first_index LIMIT ${bind(pageRows, 'bigint')}`;
     copied = await copyOut(client, query, PAGE_BYTES);
   }
 }

@@ -9,7 +9,7 @@ import type { PostgresLogStore } from '../postgres-log-store.js';
 import { BATCH_TABLE, IDENTITY_TABLE } from '../schema-names.js';
 import { guarded, STATE_TABLES, underClaim, verifyIdentity } from './scrub-steps.js';
 import { LOG_TUPLES, stateTuples, verifyLogChain } from './tuple-checks.js';
-import { VerifiedTuples, type Reader } from './verified-tuples.js';
+import { VerifiedTuples, type Condition, type Reader } from './verified-tuples.js';
 
 /** A range costs this process nothing unless it has changed, so it can be larger than a page. */
 const PAGES_PER_RANGE = 8;
@@ -43,10 +43,11 @@ export class HashingVerifier implements StoreVerifier {
     const inState: Reader = (read) => this.use(STATE_TABLES, ({ client }) => read(client));
     yield await this.use(IDENTITY_TABLE, ({ client }) => verifyIdentity(client));
     const cut = await inLog((client) => underClaim(this.logStore, client, (epoch) => verifyLogChain(client, epoch)));
-    yield* this.log.pass(inLog, `first_index > ${cut}`, maxBytes);
+    yield* this.log.pass(inLog, (bind) => `first_index > ${bind(cut, 'bigint')}`, maxBytes);
     for (let isComplete = false; !isComplete;) {
       const { generation } = (await inState(readRecord)).record;
-      for (const table of this.state) yield* table.pass(inState, `generation = ${generation}`, maxBytes);
+      const scope: Condition = (bind) => `generation = ${bind(generation, 'bigint')}`;
+      for (const table of this.state) yield* table.pass(inState, scope, maxBytes);
       const total = await inState((client) => verifyRowTotals(client, true));
       yield { table: STATE_TABLES, rowCount: total.rowCount, byteCount: 0 };
       isComplete = total.generation === generation;

@@ -23,12 +23,14 @@ export const LOG_TUPLES: ScrubbedTable = {
   columns: COLUMNS,
   columnCount: COLUMN_COUNT,
   order: 'first_index',
+  orderType: 'bigint',
   byteCount: 'octet_length(bytes)',
   verify: (tuples) => void entriesOf(copiedRow(tuples)),
 };
 
 export const stateTuples = (table: RowTable): ScrubbedTable => ({
   ...table,
+  orderType: 'bytea',
   verify: (tuples) => {
     let lastKey: Buffer | null = null;
     table.read(tuples, (key, value, checksum) => {

@@ -4,12 +4,19 @@ import type { VerifiedPage } from '@latchkey/replica';
 import { escapeLiteral, type ClientBase } from 'pg';
 import type { RowTable } from '../checkpoint/row-source.js';
 import { CopiedTuples } from '../connection/statements/copied-tuples.js';
-import { copyOut } from '../connection/statements/statement-batch.js';
+import { copyOut, type Bind } from '../connection/statements/statement-batch.js';
 
 export type ScrubbedTable = Omit<RowTable, 'read'> & {
+  readonly orderType: 'bigint' | 'bytea';
   /** Reads the columns of one tuple. @throws LogStoreError corrupt */
   readonly verify: (tuples: CopiedTuples) => void;
 };
+
+/** An SQL condition. */
+export type Condition = (bind: Bind) => string;
+
+/** For a SELECT, whose constants `pg_stat_statements` ignores. */
+const literal: Bind = (value) => escapeLiteral(String(value));
 
 /** Runs statements on some connection. */
 export type Reader = <Result>(read: (client: ClientBase) => Promise<Result>) => Promise<Result>;
@@ -44,23 +51,23 @@ export class VerifiedTuples {
     this.hash = `substring(sha256(record_send(ROW(${table.columns}))) FOR ${HASH_BYTES})`;
   }
 
-  /** @param scope an SQL condition for the tuples that count @throws LogStoreError corrupt */
-  async *pass(read: Reader, scope: string, maxBytes: number): AsyncIterable<VerifiedPage> {
-    const { name, order } = this.table;
+  /** @param scope the tuples that count @throws LogStoreError corrupt */
+  async *pass(read: Reader, scope: Condition, maxBytes: number): AsyncIterable<VerifiedPage> {
+    const { name, order, orderType } = this.table;
     // Without an end, the pass over a growing table might never finish.
-    const last = `SELECT ${order}::text AS last FROM ${name} WHERE ${scope} ORDER BY ${order} DESC LIMIT 1`;
+    const last = `SELECT ${order}::text AS last FROM ${name} WHERE ${scope(literal)} ORDER BY ${order} DESC LIMIT 1`;
     const end = (await read((client) => client.query<{ readonly last: string }>(last))).rows[0]?.last ?? null;
-    const bound = (operator: string, key: string | null): string =>
-      key === null ? '' : ` AND ${order} ${operator} ${escapeLiteral(key)}`;
+    const bounded = (where: Condition, operator: string, key: string | null): Condition =>
+      key === null ? where : (bind) => `${where(bind)} AND ${order} ${operator} ${bind(key, orderType)}`;
     const passed: Range[] = [];
     for (const known of this.ranges)
       for (let isCut = true; isCut;) {
-        const where = scope + bound('>', passed.at(-1)?.upTo ?? null) + bound('<=', known.upTo) + bound('<=', end);
-        const [byteCount, cutAt, found] = await read((client) => this.survey(client, where, known, maxBytes));
+        const where = bounded(bounded(bounded(scope, '>', passed.at(-1)?.upTo ?? null), '<=', known.upTo), '<=', end);
+        const [byteCount, cutAt, found] = await read((client) => this.survey(client, where(literal), known, maxBytes));
         const hashes =
           found === null
             ? known.hashes
-            : await read((client) => this.verifyNew(client, where + bound('<=', cutAt), known, found));
+            : await read((client) => this.verifyNew(client, bounded(where, '<=', cutAt), known, found));
         append(passed, { upTo: cutAt ?? known.upTo, hashes, byteCount }, maxBytes);
         isCut = cutAt !== null;
         yield { table: name, rowCount: hashes.length / HASH_BYTES, byteCount };
@@ -89,15 +96,16 @@ export class VerifiedTuples {
   }
 
   /** Returns the hashes that have passed. A tuple that has changed again since the survey is left to the next pass. */
-  private async verifyNew(client: ClientBase, where: string, known: Range, found: string): Promise<Buffer> {
+  private async verifyNew(client: ClientBase, where: Condition, known: Range, found: string): Promise<Buffer> {
     const { name, columns, columnCount, order, verify } = this.table;
     const passed = new Set(split(known.hashes));
     const hashes = split(Buffer.from(found, 'base64'));
     const unknown = hashes.filter((hash) => !passed.has(hash));
     if (unknown.length > 0) {
-      const query = `
+      const query = (bind: Bind): string => `
         SELECT ${this.hash}, ${columns} FROM ${name}
-        WHERE ${where} AND encode(${this.hash}, 'hex') = ANY ('{${unknown.join()}}') ORDER BY ${order}`;
+        WHERE ${where(bind)} AND encode(${this.hash}, 'hex') = ANY (ARRAY(SELECT unnest(${bind(`{${unknown.join()}}`, 'text[]')})))
+        ORDER BY ${order}`;
       const tuples = new CopiedTuples(await copyOut(client, query, FIRST_BUFFER_BYTES), name);
       while (tuples.next(1 + columnCount)) {
         const hash = tuples.readBytes().toString('hex');

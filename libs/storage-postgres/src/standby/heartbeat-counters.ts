@@ -52,16 +52,19 @@ const MISSING_GRANTS = `
 
 /**
  * Statements that list a process and give it a counter: the one that it had, a free one or a new one. Send them as one
- * message, so that a process that freezes cannot keep the lock.
+ * message, so that a process that freezes cannot keep the lock. `pg_stat_statements` keeps an entry for each text of a DO
+ * block, so the block reads the key from a setting.
  * @param publish writes the row with this key
  */
 export function takeCounter(key: number, publish: string): string {
   return `
     SELECT pg_advisory_xact_lock(${HEARTBEAT_LOCK});
     ${publish};
+    SELECT set_config('latchkey.heartbeat_key', '${key}', true);
     DO $$
     DECLARE
-      own jsonb := (SELECT entry -> 'contact' FROM ${PROCESS_TABLE} WHERE heartbeat_key = ${key} LIMIT 1);
+      own_key bigint := current_setting('latchkey.heartbeat_key');
+      own jsonb := (SELECT entry -> 'contact' FROM ${PROCESS_TABLE} WHERE heartbeat_key = own_key LIMIT 1);
       taken text;
       missing_grant text;
     BEGIN
@@ -77,6 +80,6 @@ export function takeCounter(key: number, publish: string): string {
                        taken, (SELECT relowner::regrole FROM pg_class WHERE oid = '${PROCESS_TABLE}'::regclass));
       END IF;
       FOR missing_grant IN ${MISSING_GRANTS} LOOP EXECUTE missing_grant; END LOOP;
-      PERFORM setval(taken, ${stampOf(`${key}::bigint`)} * ${HALF} + ${NOW});
+      PERFORM setval(taken, ${stampOf('own_key')} * ${HALF} + ${NOW});
     END $$`;
 }

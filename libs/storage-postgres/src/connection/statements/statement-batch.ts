@@ -4,6 +4,7 @@
 import { together } from '@latchkey/replica';
 import {
   DatabaseError,
+  escapeLiteral,
   types,
   type ClientBase,
   type Connection,
@@ -54,23 +55,37 @@ export async function begin(client: ClientBase, statements: string): Promise<voi
   await together(statements.split(';').map((text) => send(client, text)));
 }
 
+/** Returns SQL for a value, which is given as Postgres writes it in text. */
+export type Bind = (value: string | number, type: 'bigint' | 'bytea' | 'text[]') => string;
+
 /**
  * Sends a query as a binary COPY, and returns the output for `CopiedTuples`. The whole output is buffered, so the query
  * must limit its size. node-postgres reads ordinary results only as text, with bytea in hex: twice as long, and several
  * times slower on both sides (docs/internals/decisions/0011-checkpoint-rows.md).
+ * @param query must bind each value that varies. COPY takes no parameters, and `pg_stat_statements` keeps an entry for each
+ * of its texts, which would evict the application's. So the values go ahead in local settings
  * @param expectedBytes the initial buffer size; the buffer grows if needed
  * @param timeoutMs the server's limit, which stays for the rest of the transaction
  * @throws any error of the client
  */
 export async function copyOut(
   client: ClientBase,
-  query: string,
+  query: string | ((bind: Bind) => string),
   expectedBytes: number,
   timeoutMs: number = LONG_STATEMENT_TIMEOUT_MS,
 ): Promise<Buffer> {
-  const statement = new Statement(`COPY (${query}) TO STDOUT (FORMAT binary)`);
+  const assignments: string[] = [];
+  const bind: Bind = (value, type) => {
+    const name = `'latchkey.copy_${assignments.length}'`;
+    assignments.push(`set_config(${name}, ${escapeLiteral(String(value))}, true)`);
+    return `current_setting(${name})::${type}`;
+  };
+  const text = typeof query === 'string' ? query : query(bind);
+  const statement = new Statement(`COPY (${text}) TO STDOUT (FORMAT binary)`);
   statement.bytes = Buffer.allocUnsafeSlow(expectedBytes);
-  await together([send(client, `SET LOCAL statement_timeout = ${timeoutMs}`), run(client, statement)]);
+  const before = [`SET LOCAL statement_timeout = ${timeoutMs}`];
+  if (assignments.length > 0) before.unshift(`SELECT num_nulls(${assignments.join(', ')})`);
+  await together([...before.map((each) => send(client, each)), run(client, statement)]);
   const bytes = statement.bytes.subarray(0, statement.byteLength);
   // The statement can reach V8's old generation, and then lasts until a full collection.
   // If it kept the bytes, every 64 MiB of them would cause one.
