@@ -50,8 +50,8 @@ export const FENCING_MUTANTS = [
     id: 'fence-trusts-earlier-mark',
     breaks: "an earlier call's mark hides a rollback that has unlocked the fence",
     file: `${FENCING}/transaction-state.ts`,
-    find: 'randomUUID()]',
-    replace: "'mark']",
+    find: "await sql.query(`SET LOCAL ${name} = ''`);",
+    replace: '',
     tests: ['test/e2e/fencing/fence-law.isolated.test.ts', '--testNamePattern=an earlier call has marked'],
   },
   {

@@ -142,7 +142,9 @@ describe('with TypeORM', () => {
       await planned();
     });
     await expect(writing).rejects.toThrow('planned');
-    expect(database.states).toEqual(['aborted']);
+    expect([database.states, runner.isTransactionActive]).toEqual([['aborted'], false]);
+    await fencedWrite(runner, FENCE, write);
+    expect(database.commands).toMatch(/BEGIN, FENCE, WRITE, COMMIT$/);
   });
 
   it("a savepoint that cannot be rolled back does not end the caller's transaction", async () => {

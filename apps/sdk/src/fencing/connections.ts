@@ -190,7 +190,8 @@ function typeOrmConnection(runner: QueryRunner, client: SqlRunner): Connection {
             if (!isOutermost) throw error;
             // TypeORM can count a savepoint that Postgres lacks, and would return the connection to its pool in a failed transaction.
             await runner.query('ROLLBACK');
-            await end(() => runner.rollbackTransaction());
+            // No public method resets that count. While it stands, `save` on this runner begins no transaction.
+            Object.assign(runner, { isTransactionActive: false, transactionDepth: 0 });
           }),
       };
     },

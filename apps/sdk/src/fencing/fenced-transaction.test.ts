@@ -96,6 +96,17 @@ describe('a fenced write', () => {
     await expect(fencedWrite(client, FENCE, write)).rejects.toThrow('several connections');
   });
 
+  it('removes its mark, which a later call in the transaction would take for its own', async () => {
+    await fencedWrite(client, FENCE, async (sql) => {
+      await fencedWrite(sql, FENCE, write);
+      await sql.query('SAVEPOINT earlier');
+      database.log.length = 0;
+      await fencedWrite(sql, FENCE, (same) => same.query('ROLLBACK TO SAVEPOINT earlier')).catch(() => undefined);
+      expect(database.log.filter((name) => name === 'FENCE')).toHaveLength(2);
+      await planned();
+    }).catch((error: Error) => expect(error.message).toBe('planned'));
+  });
+
   it("keeps its mark apart from a nested call's", async () => {
     await client.query('BEGIN');
     await fencedWrite(client, FENCE, (sql) => fencedWrite(sql, FENCE, write));

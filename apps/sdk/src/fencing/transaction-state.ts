@@ -1,5 +1,4 @@
 // Asks Postgres about the current transaction, because no query library reports it reliably.
-import { randomUUID } from 'node:crypto';
 import { warnOnce } from '../options/option-warnings.js';
 import { hasSqlState } from './error-chain.js';
 import { selectText, type SqlRunner } from './sql-runner.js';
@@ -45,13 +44,17 @@ export function transactionState(sql: SqlRunner, id: string | null): Promise<str
  * Marks the present point of the transaction, in a local setting. Postgres undoes that together with the row locks taken so far: when
  * the transaction ends, or rolls back to an earlier savepoint. Unlike a fence, it reads the same under any role and search path.
  * @param depth keeps the marks of nested calls apart
- * @returns a test of whether the mark is still there
+ * @returns a test of whether the mark is still there. It also removes the mark, which a later call would take for its own
  */
 export async function markTransaction(sql: SqlRunner, depth: number): Promise<() => Promise<boolean>> {
-  const [name, mark] = [`latchkey.fence_${depth}`, randomUUID()];
-  // Databases with row-level security often revoke `set_config`.
-  await sql.query(`SET LOCAL ${name} = '${mark}'`);
-  return async () => (await selectText(sql, `SELECT current_setting('${name}', true) AS mark`)) === mark;
+  const name = `latchkey.fence_${depth}`;
+  // Databases with row-level security often revoke `set_config`. The value is constant, because `pg_stat_statements` keeps each text of a SET.
+  await sql.query(`SET LOCAL ${name} = 'locked'`);
+  return async () => {
+    const mark = await selectText(sql, `SELECT current_setting('${name}', true) AS mark`);
+    await sql.query(`SET LOCAL ${name} = ''`);
+    return mark === 'locked';
+  };
 }
 
 export const isInFailedTransaction = (error: unknown): boolean => hasSqlState(error, IN_FAILED_TRANSACTION);

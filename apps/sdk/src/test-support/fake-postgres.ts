@@ -8,6 +8,7 @@ export const FENCE = { resource: 'orders/42', token: 7 };
 /** Short names for the SDK's long statements. Any other statement is its own name. */
 const NAMES = Object.entries({
   FENCE: /^INSERT INTO latchkey_fence/,
+  'unmark?': /^SET LOCAL .* = ''$/,
   MARK: /^SET LOCAL/,
   'allowed?': /has_function_privilege/,
   'id?': /AS id$/,
@@ -108,7 +109,7 @@ export class FakeClient extends EventEmitter {
 
   private answer(name: string, text: string): object {
     const [setting = '', mark] = /(latchkey\.\w+)(?: = '(.*)')?/.exec(text)?.slice(1) ?? [];
-    if (name === 'MARK') this.settings = { ...this.settings, [setting]: mark };
+    if (text.startsWith('SET LOCAL')) this.settings = { ...this.settings, [setting]: mark };
     if (name === 'mark?') return selected(this.settings[setting]);
     if (name === 'id?') return selected(String(this.id ?? 'none'));
     if (name !== 'state?') return { rows: [] };

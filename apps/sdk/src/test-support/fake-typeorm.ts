@@ -38,16 +38,13 @@ export class FakeQueryRunner {
   readonly manager: SqlRunner;
   /** Stands for a subscriber. */
   afterStart = (): unknown => undefined;
+  isTransactionActive = false;
   private readonly client: Promise<FakeClient>;
-  private depth = 0;
+  private transactionDepth = 0;
 
   constructor(dataSource: FakeDataSource) {
     this.manager = dataSource.createManager(this);
     this.client = dataSource.pool.connect();
-  }
-
-  get isTransactionActive(): boolean {
-    return this.depth > 0;
   }
 
   connect(): Promise<FakeClient> {
@@ -59,8 +56,9 @@ export class FakeQueryRunner {
   }
 
   async startTransaction(): Promise<void> {
-    await this.query(this.depth === 0 ? 'BEGIN' : `SAVEPOINT typeorm_${this.depth}`);
-    this.depth += 1;
+    await this.query(this.transactionDepth === 0 ? 'BEGIN' : `SAVEPOINT typeorm_${this.transactionDepth}`);
+    this.transactionDepth += 1;
+    this.isTransactionActive = true;
     await this.afterStart();
   }
 
@@ -77,8 +75,11 @@ export class FakeQueryRunner {
   }
 
   private async end(outermost: string, nested: string): Promise<void> {
-    if (this.depth === 0) throw new Error('the transaction is not started');
-    await this.query(this.depth === 1 ? outermost : `${nested} SAVEPOINT typeorm_${this.depth - 1}`);
-    this.depth -= 1;
+    if (this.transactionDepth === 0) throw new Error('the transaction is not started');
+    await this.query(
+      this.transactionDepth === 1 ? outermost : `${nested} SAVEPOINT typeorm_${this.transactionDepth - 1}`,
+    );
+    this.transactionDepth -= 1;
+    this.isTransactionActive = this.transactionDepth > 0;
   }
 }
