@@ -1,4 +1,4 @@
-import { BEHAVIOURS, encodeCommandBatch, RESTORE_REVISION_STEP } from '@latchkey/state-machine';
+import { BEHAVIOURS, clockRevision, encodeCommandBatch, RESTORE_REVISION_STEP } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { put } from '../../../libs/state-machine/src/test-support/commands.js';
 import { chances } from '../../support/chances.js';
@@ -7,6 +7,7 @@ import { ClusterLine } from './cluster-line.js';
 const SEEDS = Array.from({ length: 60 }, (_, at) => at + 1);
 const STEPS = 10;
 const RESTORES = ['restore one', 'restore each of three', 'restore three at once', 'standbys'];
+const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 const PUT = encodeCommandBatch({ origin: { type: 'none' }, commands: [put('key', 'value')] });
 const MAY_REPEAT = expect.stringContaining('cannot raise the tokens by the clock');
@@ -144,7 +145,8 @@ describe('fencing tokens', () => {
     const [last = 0] = await line.tokens();
     await line.restore(await line.backUp(ms), 1);
     await line.start();
-    expect(Math.min(...(await line.tokens()))).toBeGreaterThan(last + RESTORE_REVISION_STEP);
+    // The original may have gone on writing for as long as it was ahead.
+    expect(Math.min(...(await line.tokens()))).toBeGreaterThan(last + clockRevision(0.99 * DAY_MS) - clockRevision(0));
     expect(line.warnings).toContainEqual(MAY_REPEAT);
   });
 
@@ -159,6 +161,32 @@ describe('fencing tokens', () => {
     await line.start();
     expect(Math.min(...(await line.tokens()))).toBeGreaterThan(last);
     expect(line.warnings).not.toContainEqual(MAY_REPEAT);
+  });
+
+  it.each([2, 60])("get ahead by twice the %i minutes that the restore's machine is fast", async (minutes) => {
+    const line = new ClusterLine(1);
+    const { path } = await backupBeforeJump(line, 9);
+    await line.restore(path, 1, true, minutes * MINUTE_MS);
+    await line.start();
+    const last = Math.max(...(await line.tokens()));
+    expect(last).toBeLessThan(clockRevision(line.clock.wallTimeMs() + 2 * minutes * MINUTE_MS));
+    await line.stop();
+    await line.clock.advance(2 * minutes * MINUTE_MS);
+    await line.restore(path, 1);
+    await line.start();
+    expect(Math.min(...(await line.tokens()))).toBeGreaterThan(last);
+  });
+
+  it.each([1, 3])('stay within an hour of the clock if a slow node has made the backup (%i nodes)', async (size) => {
+    const line = new ClusterLine(1);
+    await backupBeforeJump(line, 9);
+    const path = await line.backUp(-2 * MINUTE_MS);
+    const last = Math.max(...(await line.tokens()));
+    await line.restore(path, size);
+    await line.start();
+    const tokens = await line.tokens();
+    expect(Math.min(...tokens)).toBeGreaterThan(last);
+    expect(Math.max(...tokens)).toBeLessThan(clockRevision(line.clock.wallTimeMs() + 60 * MINUTE_MS));
   });
 
   it('are refused by standbys whose clock is behind the restored writes', async () => {

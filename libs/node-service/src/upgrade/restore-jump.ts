@@ -67,7 +67,10 @@ export class RestoreJump {
     logger.warn(MAY_REPEAT, {
       problem: `the revision is ${reader.revision}, and the clock gives ${clockRevision(nowMs)}`,
     });
-    return revision(Math.min(reader.revision + RESTORE_REVISION_STEP, Math.max(reader.revision, MAX_CLOCK_REVISION)));
+    // Either clock may be the wrong one. A step beyond their difference would put these tokens above those of a later restore.
+    const step = byClock > MAX_CLOCK_REVISION ? Infinity : reader.revision - clockRevision(nowMs);
+    const stepped = reader.revision + Math.min(step, RESTORE_REVISION_STEP);
+    return revision(Math.min(stepped, Math.max(reader.revision, MAX_CLOCK_REVISION)));
   }
 
   /** Call when the cluster begins without a jump. */

@@ -8,6 +8,8 @@ import type { StateMeta } from '../rows/section-rows.js';
  * second).
  */
 export const RESTORE_REVISION_STEP = 2 ** 40;
+/** For a history that is only a little ahead of the clock. It is ten minutes of the clock, and hours of writes. */
+const MIN_STEP_AHEAD = 300_000_000;
 /** Leaves one step of headroom below 2^53, which allows 8,190 restores. */
 const MAX_RAISED = Number.MAX_SAFE_INTEGER - RESTORE_REVISION_STEP;
 
@@ -23,7 +25,10 @@ export function raiseRevisions(meta: StateMeta, backedUpAtMs: number = 0, restor
   const { position, hash } = meta;
   // A history that got ahead of the clock would be above the one that follows it.
   const byClock = clockRevision(backedUpAtMs);
-  const limit = byClock > Math.max(meta.revision, RESTORE_REVISION_STEP) ? byClock : Infinity;
+  const lead = meta.revision - byClock;
+  // The original cannot write as much as its lead before the clock overtakes it.
+  const nearClock = lead < 0 ? byClock : meta.revision + Math.max(lead, MIN_STEP_AHEAD);
+  const limit = byClock > RESTORE_REVISION_STEP ? nearClock : Infinity;
   const present = clockRevision(restoredAtMs);
   const stepped = Math.min(meta.revision + RESTORE_REVISION_STEP, limit);
   const raised = present <= MAX_CLOCK_REVISION ? Math.max(stepped, present) : stepped;
