@@ -102,6 +102,12 @@ export const SNAPSHOT_INSTALL_ELECTION_TIMEOUTS = 100;
  */
 export const SNAPSHOT_IDLE_ELECTION_TIMEOUTS = 2 * SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS;
 
+/**
+ * A later leader's transfer replaces one that has made no progress for this many election timeouts. That leader may
+ * need this node to commit anything, but a shorter wait would waste a long transfer whenever its sender is cut off.
+ */
+export const SNAPSHOT_TAKEOVER_ELECTION_TIMEOUTS = 10;
+
 /** Size limits of one state row in a snapshot transfer. A greater length indicates corruption. */
 export const MAX_STATE_ROW_KEY_BYTES = 64 * 1024;
 export const MAX_STATE_ROW_VALUE_BYTES = 64 * 1024 * 1024;

@@ -48,10 +48,15 @@ export class IncomingSnapshot {
   private checksum = 0;
   private takenByteCount = 0;
   private heardAtMs: number;
+  private progressAtMs: number;
+  /** The sequence of the last chunk that arrived, and whether it went back, as when its sender hears no responses. */
+  private lastSequence = -1;
+  private isRepeating = false;
   private storeCall: Promise<void>;
 
   constructor(private readonly options: IncomingSnapshotOptions) {
     this.heardAtMs = options.clock.nowMs();
+    this.progressAtMs = this.heardAtMs;
     this.storeCall = options.predecessor;
   }
 
@@ -83,9 +88,12 @@ export class IncomingSnapshot {
     return this.isWhole;
   }
 
-  /** Whether at least one chunk is staged, and the sender was heard from within `silenceMs`. */
-  isProgressing(silenceMs: number): boolean {
-    return this.stagedCount > 0 && this.options.clock.nowMs() - this.heardAtMs < silenceMs;
+  /** When the transfer will have made no progress for `patienceMs`, unless it makes some before. */
+  stallsAtMs(patienceMs: number): number {
+    if (this.isWhole) return Infinity;
+    // Only a second chunk shows that the sender has heard a response. Until then, it gives up when it steps down.
+    if (this.takenCount < 2) return -Infinity;
+    return this.isBusy ? Infinity : this.progressAtMs + patienceMs;
   }
 
   /**
@@ -93,7 +101,9 @@ export class IncomingSnapshot {
    */
   take(chunk: SnapshotChunk): void {
     if (this.isEnded) return;
-    this.heardAtMs = this.options.clock.nowMs();
+    this.isRepeating = chunk.sequence <= this.lastSequence;
+    this.lastSequence = chunk.sequence;
+    this.transferring();
     const isNext = chunk.sequence === this.takenCount && !this.hasLast;
     if (!isNext || this.queue.size >= MAX_SNAPSHOT_CHUNKS_TO_STAGE) {
       this.answer();
@@ -113,8 +123,10 @@ export class IncomingSnapshot {
     this.stageNext();
   }
 
+  /** Bytes have arrived. After a repeated chunk, they are taken for those of another copy. */
   transferring(): void {
     this.heardAtMs = this.options.clock.nowMs();
+    if (!this.isRepeating) this.progressAtMs = this.heardAtMs;
   }
 
   /** The idle timeout is suspended during calls to the local store, whose slowness is not the sender's fault. */
@@ -180,6 +192,7 @@ export class IncomingSnapshot {
       if (this.isEnded) return;
       this.stagedCount += 1;
       this.heardAtMs = this.options.clock.nowMs();
+      this.progressAtMs = this.heardAtMs;
       this.answer();
       if (!chunk.isLast) continue;
       this.decoder.finish();

@@ -74,7 +74,7 @@ describe('a snapshot on its way in', () => {
   it('is replaced by one of a later leader only when its sender is silent, as a deposed 0.1 leader is', async () => {
     const world = worldWith(rowsOf(MANY_ROWS));
     world.begin();
-    await world.clock.until(() => world.chunks.length > 3);
+    await world.clock.until(() => world.answers.length > 1);
     const [first] = world.chunks;
     if (first === undefined) throw new Error('no chunk');
     const foreign = { ...first, transferId: first.transferId + 1_000 };

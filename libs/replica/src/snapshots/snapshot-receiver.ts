@@ -15,7 +15,7 @@ export type SnapshotReceiverOptions = {
   readonly calls: DriverCalls;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly idleMs: number;
-  /** Another leader's transfer replaces the current one after its sender has been silent for so long. */
+  /** Another leader's transfer replaces the current one after that has made no progress for so long. */
   readonly takeoverMs: number;
   readonly observer: ReplicaObserver;
   /** The last entry that this node has applied. */
@@ -33,8 +33,13 @@ export class SnapshotReceiver {
   private current: IncomingSnapshot | null = null;
   /** The keys of ended transfers, oldest first, so that a delayed copy of a first chunk cannot restart one. */
   private readonly ended = new Set<string>();
-  /** The key of the last transfer that was told to wait for the current one; see `mustWait`. */
+  /** The key of the last transfer that was told to wait. */
   private waitingKey: string | null = null;
+  /**
+   * The first chunk of a transfer that waits for the current one. Its sender repeats it ever more rarely, so as not to
+   * fill a narrow link, and the transfer must begin as soon as the current one stalls.
+   */
+  private successor: { readonly from: NodeId; readonly chunk: SnapshotChunk; readonly view: LeaderView } | null = null;
   private lastReleased: Promise<void> = Promise.resolve();
 
   constructor(private readonly options: SnapshotReceiverOptions) {}
@@ -47,11 +52,11 @@ export class SnapshotReceiver {
       this.answer(from, chunk, 'complete');
     } else if (isCurrent) current.take(chunk);
     else if (this.mustRefuse(from, chunk, view)) this.answer(from, chunk, 'refused');
-    else if (this.mustWait(from) || this.options.isBacklogged()) {
-      // The sender will repeat its first chunk.
-      this.waitingKey = keyOf(from, chunk.transferId);
-      this.answer(from, chunk, 'receiving');
-    } else this.begin(from, chunk);
+    else if (this.options.clock.nowMs() < this.takeoverAtMs(from)) {
+      this.successor = { from, chunk, view };
+      this.postpone(from, chunk);
+    } else if (this.options.isBacklogged()) this.postpone(from, chunk);
+    else this.begin(from, chunk);
   }
 
   transferring(peer: NodeId): void {
@@ -59,11 +64,16 @@ export class SnapshotReceiver {
   }
 
   nextDeadlineMs(): number {
-    return this.current?.nextDeadlineMs() ?? Infinity;
+    const takeoverAtMs = this.successor === null ? Infinity : this.takeoverAtMs(this.successor.from);
+    return Math.min(takeoverAtMs, this.current?.nextDeadlineMs() ?? Infinity);
   }
 
   expire(nowMs: number): void {
     this.current?.expire(nowMs);
+    const { successor } = this;
+    if (successor === null || nowMs < this.takeoverAtMs(successor.from)) return;
+    this.successor = null;
+    this.take(successor.from, successor.chunk, successor.view);
   }
 
   /**
@@ -91,13 +101,19 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Whether a new transfer must wait for the current one. A closed connection is not taken as the end of the current
+   * Until when a new transfer must wait for the current one. A closed connection is not taken as the end of the current
    * one, because a sender that is only paused loses its connection too.
    */
-  private mustWait(from: NodeId): boolean {
+  private takeoverAtMs(from: NodeId): number {
     const { current } = this;
-    if (current === null) return false;
-    return current.isOffered || (current.from !== from && current.isProgressing(this.options.takeoverMs));
+    if (current === null || (current.from === from && !current.isOffered)) return -Infinity;
+    return current.stallsAtMs(this.options.takeoverMs);
+  }
+
+  /** The sender will repeat its first chunk. */
+  private postpone(from: NodeId, first: SnapshotChunk): void {
+    this.waitingKey = keyOf(from, first.transferId);
+    this.answer(from, first, 'receiving');
   }
 
   private begin(from: NodeId, first: SnapshotChunk): void {
@@ -153,7 +169,7 @@ export class SnapshotReceiver {
   }
 
   private forget(transfer: IncomingSnapshot): void {
-    if (this.current === transfer) this.current = null;
+    if (this.current === transfer) [this.current, this.successor] = [null, null];
     this.ended.add(keyOf(transfer.from, transfer.transferId));
     for (const oldest of this.ended) {
       if (this.ended.size <= MAX_ENDED_SNAPSHOTS_REMEMBERED) return;

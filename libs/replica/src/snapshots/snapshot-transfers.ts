@@ -7,6 +7,7 @@ import {
   SNAPSHOT_INSTALL_ELECTION_TIMEOUTS,
   SNAPSHOT_RETRANSMIT_HEARTBEATS,
   SNAPSHOT_RETRANSMIT_HEARTBEATS_MAX,
+  SNAPSHOT_TAKEOVER_ELECTION_TIMEOUTS,
 } from '../limits.js';
 import type { SnapshotChunk, SnapshotProgress } from './outgoing-snapshot.js';
 import type { CheckpointOptions, ReplicaOptions } from '../replica-api.js';
@@ -38,13 +39,12 @@ export class SnapshotTransfers {
       installMs: SNAPSHOT_INSTALL_ELECTION_TIMEOUTS * electionTimeoutMs,
     };
     const idleMs = SNAPSHOT_IDLE_ELECTION_TIMEOUTS * electionTimeoutMs;
+    const takeoverMs = SNAPSHOT_TAKEOVER_ELECTION_TIMEOUTS * electionTimeoutMs;
     this.sender = shared === null ? null : new SnapshotSender({ ...shared, timing, incarnation });
     const appliedIndex = (): LogIndex => applier.appliedIndex;
     const isBacklogged = (): boolean => applier.backlogBytes > options.raft.maxUncommittedBytes / 2;
     this.receiver =
-      shared === null
-        ? null
-        : new SnapshotReceiver({ ...shared, idleMs, takeoverMs: timing.giveUpMs, appliedIndex, isBacklogged });
+      shared === null ? null : new SnapshotReceiver({ ...shared, idleMs, takeoverMs, appliedIndex, isBacklogged });
   }
 
   /** The effect `sendSnapshot`. */
