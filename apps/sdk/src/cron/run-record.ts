@@ -5,6 +5,7 @@ import { hasCode } from '../errors/latchkey-error.js';
 import { storedError } from '../jobs/failures.js';
 import { isOutage } from '../jobs/problems.js';
 import { jsonOf, whileHeld } from '../jobs/records.js';
+import { commitChange } from '../jobs/sdk-control-store.js';
 import { toBytes } from '../kv/text-codec.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import { CheckpointWriter } from '../jobs/checkpoint-writer.js';
@@ -154,14 +155,21 @@ export class RunRecord implements StoredRun {
     return this.#store(withRetry(record, job, host.log), known);
   }
 
-  /** It retries through an outage, because a run without an outcome counts as crashed. */
+  /**
+   * It retries through an outage, because a run without an outcome counts as crashed.
+   * @param known null if the start's outcome is unknown. It can then still be stored, until the cluster has ended the hold.
+   */
   async #store(record: CronRunRecord, known: JobView | null): Promise<void> {
     const { core, host, job } = this.store;
+    let mayStartLate = known === null;
     for (let view = known; ; view = null) {
       try {
         view ??= await this.store.readRecords();
         const change = endChange(view, this.start.slot, record);
-        if (change === null || (await this.store.commit(view, change))) return;
+        if (change === null && mayStartLate) {
+          mayStartLate = (await commitChange(core, { ifRevisions: {}, writes: [] }, whileHeld(this.hold))) !== null;
+          if (mayStartLate && !(await core.sleeps.sleep(RETRY_DELAY_MS))) return;
+        } else if (change === null || (await this.store.commit(view, change))) return;
       } catch (error) {
         if (hasCode(error, 'CLIENT_CLOSED')) return;
         if (hasCode(error, 'QUOTA_EXCEEDED') && record.error !== null)
