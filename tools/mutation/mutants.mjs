@@ -11,6 +11,7 @@ import { FRESHNESS_MUTANTS } from './freshness-mutants.mjs';
 import { JOB_MUTANTS } from './job-mutants.mjs';
 import { SERVER_MUTANTS } from './server-mutants.mjs';
 import { POOLER_MUTANTS } from './pooler-mutants.mjs';
+import { RACE_MUTANTS } from './race-mutants.mjs';
 import { STANDBY_MUTANTS } from './standby-mutants.mjs';
 import { CONNECTION_MUTANTS } from './connection-mutants.mjs';
 import { EARLY_RENEWAL_MUTANTS } from './early-renewal-mutants.mjs';
@@ -44,6 +45,7 @@ export const MUTANTS = [
   ...CLAIM_MUTANTS,
   ...STANDBY_MUTANTS,
   ...POOLER_MUTANTS,
+  ...RACE_MUTANTS,
   ...COPY_MUTANTS,
   ...TAKEOVER_MUTANTS,
   ...CONNECTION_MUTANTS,

@@ -63,6 +63,3 @@ function checkText(field: string, text: unknown, maxBytes: number): void {
   if (text !== undefined && (typeof text !== 'string' || new TextEncoder().encode(text).length > maxBytes))
     throw new ControlError('INVALID_ARGUMENT', `${field} must be text of at most ${maxBytes} bytes`);
 }
-
-/** The code of an error of the SDK, or of an HTTP response. */
-export const codeOf = (error: unknown): unknown => (Object(error).body ?? Object(error)).code;

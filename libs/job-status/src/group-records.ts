@@ -1,6 +1,7 @@
 import { PartitionKeys, partitionNames, type MemberRecord } from '@latchkey/contracts';
 import { inSteps, type Pause } from './in-steps.js';
-import { jsonIn, listOf, readAll, readHolders, type Holder, type KeyRecord, type RangeReader } from './key-reader.js';
+import { despiteCompaction, jsonIn, listOf, readAll, readHolders } from './key-reader.js';
+import type { Holder, KeyRecord, RangeReader } from './key-reader.js';
 
 const MAX_COUNT = 10_000;
 
@@ -21,7 +22,10 @@ export type GroupRecords = {
 };
 
 /** Null if no member has ever joined the group. */
-export async function readGroupRecords(read: RangeReader, group: string, pause?: Pause): Promise<GroupRecords | null> {
+export const readGroupRecords: typeof readOnce = (read, group, pause) =>
+  despiteCompaction(() => readOnce(read, group, pause));
+
+async function readOnce(read: RangeReader, group: string, pause?: Pause): Promise<GroupRecords | null> {
   const keys = new PartitionKeys(group);
   const { records, revision } = await readAll(read, { from: keys.prefix, to: keys.state });
   const stored = new Map<string, KeyRecord>();

@@ -1,4 +1,4 @@
-export { readablePrefixes, type KeyRecord, type RangeReader } from './key-reader.js';
+export { despiteCompaction, readablePrefixes, type KeyRecord, type RangeReader } from './key-reader.js';
 export {
   clusterProblemsOf,
   readGroup,

@@ -2,6 +2,8 @@ import type { AuthInfo } from '@latchkey/contracts';
 import { inSteps, type Pause } from './in-steps.js';
 
 const PAGE_SIZE = 2_500;
+/** How often a read is tried, because history may be compacted faster than its parts are read. */
+const MAX_READ_TRIES = 5;
 
 export type KeyRecord = {
   readonly key: string;
@@ -15,6 +17,20 @@ type Page = { readonly revision: number; readonly records: readonly KeyRecord[];
 export type RangeReader = (range: Range & { readonly limit: number }) => Promise<Page>;
 
 export const rangeOf = (prefix: string): Range => ({ from: prefix, to: `${prefix}\u{10FFFF}` });
+
+/** The code of an error of the SDK, or of an HTTP response. */
+export const codeOf = (error: unknown): unknown => (Object(error).body ?? Object(error)).code;
+
+/** Begins again if a compaction overtakes several requests that `read` makes at the revision of its first. */
+export async function despiteCompaction<Result>(read: () => Promise<Result>): Promise<Result> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await read();
+    } catch (error) {
+      if (codeOf(error) !== 'COMPACTED' || attempt === MAX_READ_TRIES) throw error;
+    }
+  }
+}
 
 /** All pages, at one revision. */
 export async function readAll(read: RangeReader, range: Range): Promise<Omit<Page, 'more'>> {

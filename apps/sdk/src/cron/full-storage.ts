@@ -1,5 +1,5 @@
 import type { CronKeys, WireComparison, WireOperation } from '@latchkey/contracts';
-import { readJobView, viewOf, type JobView, type KeyChange } from '@latchkey/job-status';
+import { despiteCompaction, readJobView, viewOf, type JobView, type KeyChange } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
 import { hasCode, type LatchkeyError } from '../errors/latchkey-error.js';
 import { checkJobAccess, checkKeyAccess } from '../jobs/access.js';
@@ -69,7 +69,7 @@ export class FullStorage implements JobStorage {
   }
 
   async readRecords(): Promise<JobView> {
-    return withCheckedClaim(await readJobView(rangeReaderOf(this.core), this.job.name));
+    return withCheckedClaim(await despiteCompaction(() => readJobView(rangeReaderOf(this.core), this.job.name)));
   }
 
   /** One request, because the identity may have a rate limit. All replicas but one find the fire time claimed. */

@@ -1,4 +1,4 @@
-import { isJob, pauseJob, readJobHistory, readJobStatus, readJobView } from '@latchkey/job-status';
+import { despiteCompaction, isJob, pauseJob, readJobHistory, readJobStatus, readJobView } from '@latchkey/job-status';
 import { dismissJob, removeJob, resumeJob, runJob } from '@latchkey/job-status';
 import type { ControlOptions, JobControlResult, JobEvent, JobRun, JobSource } from '@latchkey/job-status';
 import type { DismissOptions, JobStatus, RunJobOptions } from '@latchkey/job-status';
@@ -35,10 +35,12 @@ export class JobHandle {
   status(): Promise<JobStatus | null> {
     const inspectLock: JobSource['inspectLock'] = (name) =>
       this.core.requests.call({ op: 'lockInspect', space: 'locks', name });
-    return withControlStore(this.core, async ({ read, nowMs }) => {
-      const view = await readJobView(read, this.name);
-      return isJob(view) ? readJobStatus({ read, inspectLock }, view, nowMs()) : null;
-    });
+    return withControlStore(this.core, ({ read, nowMs }) =>
+      despiteCompaction(async () => {
+        const view = await readJobView(read, this.name);
+        return isJob(view) ? readJobStatus({ read, inspectLock }, view, nowMs()) : null;
+      }),
+    );
   }
 
   /** The last 30 runs, misses and controls, newest first. */

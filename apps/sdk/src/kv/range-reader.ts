@@ -1,5 +1,5 @@
 import type { Consistency, WireRange, WireRecord } from '@latchkey/contracts';
-import { CompactedError } from '../errors/latchkey-error.js';
+import { despiteCompaction } from '@latchkey/job-status';
 import type { RequestPort } from '../requests/request-port.js';
 import { rangeAfter } from './key-range.js';
 
@@ -8,8 +8,6 @@ import { rangeAfter } from './key-range.js';
  * range.
  */
 export const RANGE_PAGE_SIZE = 2_500;
-/** How often a snapshot is tried, because history may be compacted faster than its pages are read. */
-const MAX_SNAPSHOT_TRIES = 5;
 
 export type Snapshot = { readonly revision: number; readonly records: readonly WireRecord[] };
 type PageOptions = { readonly revision?: number; readonly keysOnly?: boolean; readonly consistency?: Consistency };
@@ -40,16 +38,6 @@ export function readSnapshots(
       )),
     ];
   });
-}
-
-async function despiteCompaction<Result>(read: () => Promise<Result>): Promise<Result> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await read();
-    } catch (error) {
-      if (!(error instanceof CompactedError) || attempt === MAX_SNAPSHOT_TRIES) throw error;
-    }
-  }
 }
 
 async function readPages(requests: RequestPort, range: WireRange, options: PageOptions = {}): Promise<Snapshot> {

@@ -1,5 +1,5 @@
 import { STALLED_LABEL, type InstanceInfo } from '@latchkey/contracts';
-import { rangeOf, readAll, type KeyRecord, type RangeReader } from '../key-reader.js';
+import { despiteCompaction, rangeOf, readAll, type KeyRecord, type RangeReader } from '../key-reader.js';
 import { factsOf, type JobFacts } from './job-facts.js';
 import { problemsOf, type JobProblem } from './job-problems.js';
 import { isJob, jobOf, nullIfDenied, readLiveness, viewOf, type JobView } from './job-view.js';
@@ -23,7 +23,10 @@ export type JobSource = {
 type Options = { readonly nowMs: number; readonly only?: string | undefined };
 
 /** The jobs whose claims or records begin with one of the prefixes. */
-export async function readJobs(
+export const readJobs: typeof readJobsOnce = (source, prefixes, options) =>
+  despiteCompaction(() => readJobsOnce(source, prefixes, options));
+
+async function readJobsOnce(
   source: JobSource,
   prefixes: readonly string[],
   { nowMs, only }: Options,

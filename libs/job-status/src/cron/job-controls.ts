@@ -1,6 +1,7 @@
 // Pause, resume, dismissal, history and removal. The SDK, the CLI and the dashboard all call these.
 import { ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
 import type { KeyWrite } from '../control-store.js';
+import { despiteCompaction } from '../key-reader.js';
 import { isFinished, runOf } from './outcomes.js';
 import { latestFireMs, MISSED_AFTER_MS } from './fire-times.js';
 import type { JobEvent } from './job-events.js';
@@ -22,9 +23,11 @@ export type JobControlResult = {
   readonly warnings: readonly string[];
 };
 
-export async function readJob({ read }: ControlStore, name: string): Promise<Ledger> {
-  const view = await readJobView(read, name);
-  return new Ledger(view, await readLiveness(read, view));
+export function readJob({ read }: ControlStore, name: string): Promise<Ledger> {
+  return despiteCompaction(async () => {
+    const view = await readJobView(read, name);
+    return new Ledger(view, await readLiveness(read, view));
+  });
 }
 
 const noSuchJob = (name: string): ControlError => new ControlError('NOT_FOUND', `there is no job ${name}`);

@@ -1,8 +1,8 @@
 import { CRON_CLAIMS, CRON_RECORDS, CronKeys, isSameSchedule } from '@latchkey/contracts';
 import type { CronJobRecord, CronReplicaRecord, CronRequestRecord, CronRunRecord } from '@latchkey/contracts';
 import type { CronSchedule, KnownSchedule, Requester } from '@latchkey/contracts';
-import { codeOf } from '../control-store.js';
-import { jsonIn, listOf, rangeOf, readAll, readHolders, type KeyRecord, type RangeReader } from '../key-reader.js';
+import { codeOf, jsonIn, listOf, rangeOf, readAll, readHolders } from '../key-reader.js';
+import type { KeyRecord, RangeReader } from '../key-reader.js';
 import type { JobSummary } from './job-events.js';
 
 const FOLDER_PAGE_SIZE = 100;

@@ -1,5 +1,6 @@
 import type { CronRequestRecord } from '@latchkey/contracts';
-import { codeOf, ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
+import { ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
+import { codeOf } from '../key-reader.js';
 import { isFinished, nextAttempt, whyGivenUp } from './outcomes.js';
 import { latestFireMs, latestPlausible } from './fire-times.js';
 import { changeJob, readFireTime, readJob } from './job-controls.js';
