@@ -51,4 +51,20 @@ export const RACE_MUTANTS = [
     replace: 'true',
     tests: OVERTAKEN,
   },
+  {
+    id: 'lagging-watch-keeps-its-access',
+    breaks: 'a watch that is behind goes on getting events after its grant was revoked',
+    file: 'libs/node-service/src/watch/watch-hub.ts',
+    find: 'this.access.add([...this.live.all(), ...this.behind]);',
+    replace: 'this.access.add([...this.live.all()]);',
+    tests: ['libs/node-service/src/watch/watch-hub-paced.test.ts'],
+  },
+  {
+    id: 'sweep-deletes-a-new-record',
+    breaks: 'runOnce runs twice',
+    file: 'apps/sdk/src/once/expired-records.ts',
+    find: ', { ifRevision: modRevision })',
+    replace: ')',
+    tests: ['apps/sdk/src/once/expired-records.test.ts'],
+  },
 ];

@@ -172,3 +172,26 @@ it('checks many watches in steps after a change of access, and gives a denied on
   ]);
   expect(hub.size).toBe(2_500);
 });
+
+it.each([
+  ['waits for its client', null],
+  ['reads the history', 2],
+])('gives no event to a watch that loses access while it %s', (_, fromRevision) => {
+  const { hub, turn, put } = world(SHARE_MS);
+  let isDenied = false;
+  const types: string[] = [];
+  const deliver: WatchSink['deliver'] = (_watch, { content }) => void types.push(content.type);
+  const sink = { isWritable: false, deliver };
+  const denial = () => (isDenied ? errorBody('PERMISSION_DENIED', 'revoked') : null);
+  put(['a']);
+  hub.add({ id: 1, range: prefixRange(''), fromRevision, withPrevious: false, sink, denial });
+  put(['b']);
+  while (turn());
+  isDenied = true;
+  hub.accessChanged();
+  put(['c']);
+  sink.isWritable = true;
+  hub.writable();
+  while (turn());
+  expect([types, hub.size]).toEqual([['created', 'ended'], 0]);
+});
