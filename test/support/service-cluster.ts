@@ -19,11 +19,15 @@ export const ADMIN: Principal = principalOf({ token: ADMIN_TOKEN });
 const MEMBERS = ['n1', 'n2', 'n3'].map(nodeId);
 
 class LossyNetwork extends PeerNetwork {
-  loses: (from: string, to: string, message: PeerMessage) => boolean = () => false;
+  loses: (from: string, to: string, message: PeerMessage, deliver: () => void) => boolean = () => false;
 
   override transport(id: NodeId): PeerTransport {
     const transport = super.transport(id);
-    return { ...transport, send: (to, message) => void (this.loses(id, to, message) || transport.send(to, message)) };
+    const send: PeerTransport['send'] = (to, message) => {
+      const deliver = (): void => transport.send(to, message);
+      if (!this.loses(id, to, message, deliver)) deliver();
+    };
+    return { ...transport, send };
   }
 }
 

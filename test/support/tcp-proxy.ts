@@ -15,6 +15,7 @@ export class TcpProxy implements AsyncDisposable {
   private readonly sockets = new Set<Socket>();
   private readonly silenced = new WeakSet<Socket>();
   private silentCount = 0;
+  private delayReply: (() => Promise<void>) | null = null;
   lostReplies = 0;
 
   protected constructor(
@@ -76,6 +77,11 @@ export class TcpProxy implements AsyncDisposable {
     this.loseReply = chance;
   }
 
+  /** From now on each reply waits for `delay`, and for the earlier replies of its connection. */
+  delayReplies(delay: () => Promise<void>): void {
+    this.delayReply = delay;
+  }
+
   cut(): void {
     for (const socket of this.sockets) socket.destroy();
   }
@@ -113,10 +119,12 @@ export class TcpProxy implements AsyncDisposable {
       });
     }
     const passes = this.filter();
+    let replied: Promise<unknown> = Promise.resolve();
     const forward = (side: Side, to: Socket) => (bytes: Buffer) => {
       if (this.mode === 'blackhole' || this.silenced.has(client)) return;
-      if (passes(side, bytes)) to.write(bytes);
-      else cut();
+      if (!passes(side, bytes)) cut();
+      else if (side === 'request' || this.delayReply === null) to.write(bytes);
+      else replied = replied.then(this.delayReply).then(() => to.write(bytes));
     };
     client.on('data', forward('request', node));
     node.on('data', forward('reply', client));

@@ -4,6 +4,8 @@ const CHECKS = {
   tests: ['libs/replica/src/persistence/claim-checks.test.ts'],
 };
 const STALE = 'a replaced process serves reads and renews leases (FAILURE-MODES 33)';
+const EARLY = 'a caller relies on a confirmation from before it arrived (FAILURE-MODES 22)';
+const LATE_TESTS = ['libs/node-service/src/requests/late-confirmations.test.ts'];
 
 /** Mistakes in how a sole voter confirms its claim of the store. */
 export const CLAIM_MUTANTS = [
@@ -105,5 +107,88 @@ export const CLAIM_MUTANTS = [
     find: 'await this.store.head();',
     replace: '',
     tests: ['test/contracts/conformance/key-value-stores.test.ts'],
+  },
+  {
+    id: 'postgres-write-confirms-later-callers',
+    breaks: EARLY,
+    file: 'libs/storage-postgres/src/postgres-log-store.ts',
+    find: 'this.confirmations.confirm(lastCall);',
+    replace: 'this.confirmations.confirm(this.confirmations.lastCall);',
+    tests: ['test/contracts/conformance/postgres-log-store.test.ts', '--testNamePattern=delayed responses'],
+  },
+  {
+    id: 'spare-connection-confirms-later-callers',
+    breaks: EARLY,
+    file: 'libs/storage-postgres/src/identity/pending-confirmations.ts',
+    find: 'this.confirm(call);',
+    replace: 'this.confirm(this.lastCall);',
+    tests: ['libs/storage-postgres/src/identity/pending-confirmations.system.test.ts'],
+  },
+  {
+    id: 'preview-confirms-any-owner',
+    breaks: STALE,
+    file: 'libs/storage-postgres/src/preview/postgres-preview.ts',
+    find: '.rowCount !== 1)',
+    replace: '.rowCount === -1)',
+    tests: ['libs/storage-postgres/src/preview/postgres-preview.system.test.ts'],
+  },
+  {
+    id: 'preview-joins-a-confirmation',
+    breaks: EARLY,
+    file: 'libs/storage-postgres/src/preview/postgres-preview.ts',
+    find: '    await this.inTurn(async (client) => {\n      if ((await client.query(text, [this.options.owner])).rowCount !== 1) throw claimedByAnother();\n    });',
+    replace:
+      'await (this.joined ??= this.inTurn(async (client) => { if ((await client.query(text, [this.options.owner])).rowCount !== 1) throw claimedByAnother(); }).finally(() => (this.joined = null)));',
+    tests: ['libs/storage-postgres/src/preview/postgres-preview.system.test.ts'],
+  },
+  {
+    id: 'key-value-store-shares-a-read',
+    breaks: EARLY,
+    file: 'libs/storage-key-value/src/claimed-store.ts',
+    find: 'const found = await this.readHead();\n    if (found.owner === this.owner &&',
+    replace:
+      'const found = await (this.joined ??= this.readHead().finally(() => (this.joined = null)));\n    if (found.owner === this.owner &&',
+    tests: ['test/contracts/conformance/key-value-stores.test.ts', '--testNamePattern=delayed responses'],
+  },
+  {
+    id: 'claim-check-joins-another',
+    breaks: EARLY,
+    file: 'libs/replica/src/persistence/claim-checks.ts',
+    find: '    const ask = async',
+    replace: 'if (this.confirmingCount > 0) return void this.confirming.then(onConfirmed);\n    const ask = async',
+    tests: CHECKS.tests,
+  },
+  {
+    id: 'read-joins-a-running-attempt',
+    breaks: EARLY,
+    file: 'libs/replica/src/requests/read-rounds.ts',
+    find: 'this.waiting.push(waiter);',
+    replace: '(this.inFlight.at(-1)?.waiters ?? this.waiting).push(waiter);',
+    tests: LATE_TESTS,
+  },
+  {
+    id: 'renewal-joins-a-running-confirmation',
+    breaks: EARLY,
+    file: 'libs/node-service/src/lessor/lessor.ts',
+    find: '      this.options.confirmLeadership(),',
+    replace: '(run.joined ??= this.options.confirmLeadership().finally(() => (run.joined = null))),',
+    tests: LATE_TESTS,
+  },
+  {
+    id: 'renewal-joins-a-running-request',
+    breaks: EARLY,
+    file: 'libs/node-service/src/lessor/lease-client.ts',
+    find: 'await this.options.askLeader(question));\n      waiting',
+    replace:
+      'await (this.joined ??= this.options.askLeader(question).finally(() => (this.joined = null))));\n      waiting',
+    tests: LATE_TESTS,
+  },
+  {
+    id: 'rescue-joins-a-running-beat',
+    breaks: EARLY,
+    file: 'libs/node-service/src/standby/heartbeat.ts',
+    find: 'for (const resolve of waiting)',
+    replace: 'for (const resolve of [...waiting, ...this.waiting.splice(0)])',
+    tests: ['libs/node-service/src/standby/heartbeat-order.test.ts'],
   },
 ];

@@ -18,6 +18,7 @@ export type {
   IdentityStorePlace,
   IdentityStores,
 } from './identity-store/identity-store-place.js';
+export { delayedResponseChecks } from './log-store/delayed-response-checks.js';
 export { interruptedPersistChecks } from './log-store/interrupted-persist-checks.js';
 export { logStoreChecks } from './log-store/log-store-checks.js';
 export type {

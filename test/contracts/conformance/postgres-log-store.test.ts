@@ -1,7 +1,12 @@
 // @module-tag postgres
-import { interruptedPersistChecks, logStoreChecks, registerConformance } from '@latchkey/conformance';
+import {
+  delayedResponseChecks,
+  interruptedPersistChecks,
+  logStoreChecks,
+  registerConformance,
+} from '@latchkey/conformance';
 import { describe, it } from 'vitest';
-import { postgresPlace, type Interruption } from './postgres-place.js';
+import { delayablePostgresPlace, postgresPlace, type Interruption } from './postgres-place.js';
 
 const runner = { describe, it };
 const placeWith = (interruption?: Interruption) => async () => {
@@ -13,3 +18,9 @@ registerConformance(runner, 'log store contract: Postgres', logStoreChecks, plac
 const interrupted = 'log store contract, interrupted persists: Postgres';
 registerConformance(runner, `${interrupted}, answer lost`, interruptedPersistChecks, placeWith(1));
 registerConformance(runner, `${interrupted}, session ended`, interruptedPersistChecks, placeWith('sessionsEnded'));
+registerConformance(
+  runner,
+  'log store contract, delayed responses: Postgres',
+  delayedResponseChecks,
+  delayablePostgresPlace,
+);

@@ -1,4 +1,5 @@
 import { nodeId } from '@latchkey/raft';
+import type { LogStore } from '@latchkey/replica';
 import { createPostgresStores } from '@latchkey/storage-postgres';
 import { createDatabase, endSessions } from '../../support/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
@@ -19,5 +20,22 @@ export async function postgresPlace(interruption: Interruption = 'sessionsEnded'
       if (proxy === null) await endSessions(url.href);
       else proxy.loseReplies(() => ++replies === interruption);
     },
+  };
+}
+
+/** Each store reaches the database through a proxy of its own. */
+export async function delayablePostgresPlace() {
+  const direct = await createDatabase();
+  const proxies = new Map<LogStore, TcpProxy>();
+  return {
+    open: async () => {
+      const url = new URL(direct);
+      const proxy = await TcpProxy.into(url);
+      const { logStore } = createPostgresStores({ nodeId: nodeId('n1'), clusterId: 'conformance', url: url.href });
+      proxies.set(logStore, proxy);
+      return logStore;
+    },
+    delayResponses: (store: LogStore, delay: () => Promise<void>) => proxies.get(store)?.delayReplies(delay),
+    dispose: async () => void (await Promise.all([...proxies.values()].map((proxy) => proxy[Symbol.asyncDispose]()))),
   };
 }

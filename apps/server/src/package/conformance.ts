@@ -2,6 +2,7 @@
 export {
   checkpointStoreChecks,
   damagedIdentityStoreChecks,
+  delayedResponseChecks,
   identityStoreChecks,
   interruptedCheckpointChecks,
   interruptedPersistChecks,

@@ -17,6 +17,12 @@ export interface InterruptibleLogStorePlace extends LogStorePlace {
   interruptNextPersist(store: LogStore): Promise<void>;
 }
 
+/** A location whose responses a test can delay. */
+export interface DelayableLogStorePlace extends LogStorePlace {
+  /** From now on, awaits `delay` after the storage has carried out a request of `store`, and before `store` gets the response. */
+  delayResponses(store: LogStore, delay: () => Promise<void>): void | Promise<void>;
+}
+
 /** Creates an empty storage location on each call. */
 export type LogStoreFactory = () => Promise<LogStorePlace>;
 export type InterruptibleLogStoreFactory = () => Promise<InterruptibleLogStorePlace>;
@@ -46,14 +52,14 @@ export class PlaceUnderTest<Place extends LogStorePlace = LogStorePlace> {
 }
 
 /** Runs one check on a new storage location, and cleans up. */
-export async function onNewPlace<Place extends LogStorePlace>(
+export async function onNewPlace<Place extends LogStorePlace, Result = void>(
   factory: () => Promise<Place>,
-  story: (place: PlaceUnderTest<Place>) => Promise<void>,
-): Promise<void> {
+  story: (place: PlaceUnderTest<Place>) => Promise<Result>,
+): Promise<Result> {
   const place = await factory();
   const underTest = new PlaceUnderTest(place);
   try {
-    await story(underTest);
+    return await story(underTest);
   } finally {
     await underTest.closeAll();
     await place.dispose();

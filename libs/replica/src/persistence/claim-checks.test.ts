@@ -4,6 +4,7 @@ import { CLAIM_CHECK_INTERVAL_MS } from '../limits.js';
 import { LogStoreError } from '../ports/log-store.js';
 import { ReplicaCluster } from '../test-support/replica-cluster.js';
 import { noop, persistEffect, startedReplica } from '../test-support/scripted-replica.js';
+import { EMPTY_BATCH } from './claim-checks.js';
 
 async function soleVoter(confirmClaim?: () => Promise<void>) {
   const cluster = new ReplicaCluster(1);
@@ -39,6 +40,30 @@ describe.each(['readBarrier', 'confirmLeadership'] as const)('%s at a sole voter
     expect(await cluster.failure(node.replica[call]())).toMatchObject({ code: 'NO_LEADER' });
     expect(confirmClaim).toHaveBeenCalledOnce();
   });
+
+  it.each(['confirmClaim', 'overlapping confirmClaim', 'persist'])(
+    'does not rely on a call of %s that began before it',
+    async (kind) => {
+      const { cluster, node } = await soleVoter();
+      const method = kind === 'persist' ? kind : 'confirmClaim';
+      const persist = node.store.persist.bind(node.store);
+      const held: (() => void)[] = [];
+      const delayed = async (batch = EMPTY_BATCH): Promise<void> => {
+        await persist(batch);
+        await new Promise<void>((resolve) => held.push(resolve));
+      };
+      Object.assign(node.store, { [method]: delayed, overlapsConfirmations: kind.startsWith('overlapping') });
+      const earlier = node.replica[call]();
+      await cluster.clock.until(() => held.length > 0);
+      await new MemoryLogStore(node.disk).load();
+      Object.assign(node.store, { [method]: async () => new Promise<void>(() => undefined) });
+      const later = node.replica[call]();
+      await cluster.clock.advance(1);
+      held[0]?.();
+      await cluster.outcome<unknown>(earlier);
+      expect(await cluster.failure(later)).toMatchObject({ retry: 'safe' });
+    },
+  );
 
   it('does not wait for a write if the store has confirmClaim', async () => {
     const { cluster, node } = await soleVoter(async () => undefined);
