@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { exclusively, ROOT } from './checkout-lock.mjs';
+import { exclusively, isWritable, ROOT } from './checkout-lock.mjs';
 
 export { ROOT };
 
@@ -22,8 +22,15 @@ const FINGERPRINT = fingerprint(INPUT_FOLDERS, INPUT_FILES);
 export async function buildIfStale(folder, step, inputs = FINGERPRINT) {
   const output = join(ROOT, folder);
   const stamp = join(output, '.built-from');
+  const isFresh = () => existsSync(stamp) && readFileSync(stamp, 'utf8') === inputs;
+  if (isFresh()) return;
+  const parent = [join(ROOT, 'dist'), ROOT].find((path) => existsSync(path));
+  if (!isWritable(parent)) {
+    console.error(`Cannot build ${folder}, which is missing or older than its sources: ${parent} is read-only`);
+    process.exit(1);
+  }
   await exclusively(folder, async () => {
-    if (existsSync(stamp) && readFileSync(stamp, 'utf8') === inputs) return;
+    if (isFresh()) return;
     console.error(`Building ${folder}`);
     rmSync(output, { recursive: true, force: true });
     mkdirSync(output, { recursive: true });

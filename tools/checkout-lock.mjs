@@ -1,5 +1,5 @@
 // Lets one process at a time install or build a folder, as when `npm start` and `npm test` begin together in two terminals.
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +8,7 @@ export const ROOT = fileURLToPath(new URL('..', import.meta.url));
 
 /**
  * Each process announces itself with a file, and goes on if it then sees no other that runs. So a killed one blocks no later one.
+ * That writes to the checkout, which may be read-only, so call it only when there is work to do.
  * @param {string} folder relative to the checkout
  * @param {() => unknown} work
  * @returns {Promise<void>}
@@ -35,6 +36,19 @@ export async function exclusively(folder, work) {
     await work();
   } finally {
     rmSync(own, { force: true });
+  }
+}
+
+/**
+ * @param {string} path
+ * @returns {boolean}
+ */
+export function isWritable(path) {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
   }
 }
 

@@ -41,7 +41,7 @@ export const DEFAULT_DEPENDENCIES: Dependencies = {
 /** The environment without what `npm run` and Vitest add to it, so that nothing resolves to the checkout. */
 export function userEnvironment(program: string): NodeJS.ProcessEnv {
   const added =
-    /^(npm_(package|lifecycle|command|config_(local_prefix|call|package))|INIT_CWD$|VITEST|LATCHKEY_|NODE_(ENV|PATH)$|FORCE_COLOR$)/;
+    /^(npm_(package|lifecycle|command|config_(local_prefix|call|package|allow_scripts))|INIT_CWD$|VITEST|LATCHKEY_|NODE_(ENV|PATH)$|FORCE_COLOR$)/;
   const path = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
   const inherited = Object.entries(process.env).filter(([name]) => !added.test(name));
   // vitest.config.ts keeps these from every other program.

@@ -125,8 +125,9 @@ async function install(checkout: string): Promise<void> {
 
 function run(cwd: string, command: string, args: readonly string[]): Promise<void> {
   return new Promise((succeed, fail) => {
-    // No test opens the dashboard of a release.
-    execFile(command, args, { cwd, env: { ...process.env, SKIP_DASHBOARD: '1' } }, (error, stdout) => {
+    // No test opens the dashboard of a release. npm exports a user's `allow-scripts` to its scripts, and refuses it there.
+    const env = { ...process.env, SKIP_DASHBOARD: '1', npm_config_allow_scripts: undefined };
+    execFile(command, args, { cwd, env }, (error, stdout) => {
       if (error === null) succeed();
       else fail(new Error(error.message + stdout, { cause: error }));
     });

@@ -1,9 +1,10 @@
 // @module-tag posix
 // The first step of `npm start` and `npm test`, with the real npm on a small project whose packages are local tarballs.
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { NPMS, useNpm } from '../../distribution/packages/pinned-npm.js';
 import type { Variables } from '../../support/launcher/program.js';
 import { PackageProject } from '../../support/package-project.js';
 import { readSource, ROOT } from './source-files.js';
@@ -18,6 +19,7 @@ const OFFLINE = { npm_config_offline: 'true' };
 const manifestWith = (version: string): string =>
   JSON.stringify({
     engines,
+    scripts: { start: 'node tools/install.cjs' },
     devDependencies: { tool: `file:tool-${version}.tgz` },
     optionalDependencies: { native: 'file:native-1.0.0.tgz' },
   });
@@ -27,15 +29,17 @@ const notice = async (variables?: Variables): Promise<string | undefined> =>
   /^Installing the dependencies, because (.*?):/m.exec((await install(variables)).stderr)?.[1];
 
 beforeAll(async () => {
-  for (const file of ['tools/install.cjs', 'tools/dependencies.mjs', 'tools/checkout-lock.mjs', '.npmrc'])
-    cpSync(join(ROOT, file), pathOf(file));
+  for (const file of ['install.cjs', 'dependencies.mjs', 'checkout-lock.mjs', 'build-cache.mjs', '../.npmrc'])
+    cpSync(join(ROOT, 'tools', file), pathOf(`tools/${file}`));
   await project.write({
     'a/package.json': JSON.stringify({ name: 'tool', version: '1.0.0' }),
     'b/package.json': JSON.stringify({ name: 'tool', version: '2.0.0' }),
     'c/package.json': JSON.stringify({ name: 'native', version: '1.0.0', os: [process.platform], cpu: [process.arch] }),
+    'plugin/package.json': JSON.stringify({ name: 'plugin', version: '1.0.0' }),
     'package.json': manifestWith('1.0.0'),
+    'tsconfig.json': '{}',
   });
-  await npm('pack', './a', './b', './c');
+  await npm('pack', './a', './b', './c', './plugin');
   await npm('install');
 });
 afterAll(() => project[Symbol.asyncDispose]());
@@ -69,6 +73,80 @@ it('is not held up by a process that was killed during an install', async () => 
   expect(await install()).toEqual({ stdout: '', stderr: '' });
 });
 
+it.each([
+  ['./plugin', 'plugin'],
+  ['./plugin-1.0.0.tgz', 'plugin'],
+  ['./b', 'tool'],
+])('keeps %s after npm install --no-save, and names it when an install must remove it', async (source, name) => {
+  await npm('install', '--no-save', source);
+  expect(await install()).toEqual({ stdout: '', stderr: '' });
+  expect(existsSync(pathOf(`node_modules/${name}/package.json`))).toBe(true);
+
+  rmSync(pathOf('node_modules/native'), { recursive: true });
+  expect((await install()).stderr).toContain(`That removes what the lock file does not name: ${name}\n`);
+  expect(existsSync(pathOf(source))).toBe(true);
+});
+
+it('never installs through a link', async () => {
+  renameSync(pathOf('node_modules'), pathOf('shared'));
+  symlinkSync('shared', pathOf('node_modules'));
+  await project.write({ 'shared/notes.txt': 'mine' });
+  expect(await install()).toEqual({ stdout: '', stderr: '' });
+
+  rmSync(pathOf('shared/tool'), { recursive: true });
+  const before = readdirSync(pathOf('shared'), { recursive: true });
+  expect((await install()).stderr).toMatch(/^Using .* although some are missing: node_modules is a link to shared\./);
+  expect(readdirSync(pathOf('shared'), { recursive: true })).toEqual(before);
+
+  rmSync(pathOf('shared'), { recursive: true });
+  await expect(install()).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('is a link to shared') });
+  rmSync(pathOf('node_modules'));
+  expect(await notice()).toBe('they are missing');
+});
+
+it('leaves the packages of a project alone that has the checkout as a workspace', async () => {
+  await using host = new PackageProject(mkdtempSync(join(tmpdir(), 'latchkey-host-')));
+  cpSync(project.path, join(host.path, 'checkout'), {
+    recursive: true,
+    filter: (path) => !path.endsWith('node_modules'),
+  });
+  await host.write({ 'package.json': JSON.stringify({ workspaces: ['checkout'] }) });
+  await host.run('npm', ['install'], OFFLINE);
+  await host.write({ 'node_modules/tool/notes.txt': 'mine' });
+  await host.run('node', ['checkout/tools/install.cjs'], OFFLINE);
+  expect(existsSync(join(host.path, 'node_modules/tool/notes.txt'))).toBe(true);
+});
+
+it('needs no write in a checkout that is installed and built', { tags: ['unshare'] }, async () => {
+  const build = (folder: string): string =>
+    `node -e "import('./tools/build-cache.mjs').then(({ buildIfStale }) => buildIfStale('${folder}', () => {}))"`;
+  const readOnly = (script: string) =>
+    project.run('unshare', ['--mount', 'sh', '-ec', `mount --bind -o ro "$PWD" "$PWD"; cd "$PWD"; ${script}`]);
+  await project.run('sh', ['-c', build('dist/built')]);
+  expect(await readOnly(`node tools/install.cjs; ${build('dist/built')}`)).toEqual({ stdout: '', stderr: '' });
+  await expect(readOnly(build('dist/other'))).rejects.toMatchObject({
+    stderr: expect.stringMatching(/^Cannot build dist\/other, .* is read-only\n$/),
+  });
+
+  rmSync(pathOf('node_modules/native'), { recursive: true });
+  expect((await readOnly('node tools/install.cjs')).stderr).toMatch(/^Using .* is read-only\n$/);
+  await install();
+});
+
+describe.each(NPMS)('with npm $version', { tags: ['node20', 'node24'] }, (pinned) => {
+  const pinnedNpm = useNpm(pinned);
+
+  it("installs although the user's settings have allow-scripts, and follows the others", async () => {
+    await project.write({ 'user.npmrc': `allow-scripts=esbuild\noffline=true\nlogs-dir=${pathOf('logs')}\n` });
+    onTestFinished(() => rmSync(pathOf('logs'), { recursive: true }));
+    rmSync(pathOf('node_modules'), { recursive: true });
+    await pinnedNpm(project, ['start', '--userconfig', pathOf('user.npmrc')]);
+    expect(existsSync(pathOf('node_modules/tool'))).toBe(true);
+    // Those of both npms.
+    expect(readdirSync(pathOf('logs'))).toHaveLength(2);
+  });
+});
+
 it('follows a changed lock file, and ends with one message while that cannot be installed', async () => {
   const record = readFileSync(pathOf('node_modules/.package-lock.json'), 'utf8');
   await project.write({ 'package.json': manifestWith('2.0.0') });
@@ -81,7 +159,9 @@ it('follows a changed lock file, and ends with one message while that cannot be 
   for (const file of ['node_modules', 'tool-2.0.0.tgz']) rmSync(pathOf(file), { recursive: true });
   await expect(install({ npm_config_cache: pathOf('empty-cache') })).rejects.toMatchObject({
     code: 1,
-    stderr: expect.stringMatching(/\nCould not install the dependencies: .*\n$/),
+    stderr: expect.stringMatching(
+      /\nCould not install the dependencies: `npm ci` failed. Its output above says why\n$/,
+    ),
   });
 });
 
