@@ -46,6 +46,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Watch: Events of one revision', 'libs/node-service/src/watch/watch-hub-paced', 'ends a watch whose sink'],
   ['Watch: Unread messages', 'libs/node-service/src/watch/watch-hub-paced', 'holds back large copies'],
   ['Config: Such a view when merged', 'apps/server/src/transport/large-input', 'refuses layers whose merged view'],
+  ['Socket.IO: Chunks in which', 'apps/server/src/transport/socket-io/polling-bodies', 'more chunks than the limit'],
   ['Socket.IO: Packets in one polling', 'apps/server/src/transport/large-input', 'cuts off a polling request'],
   [
     'Client wire: Values in one request',

@@ -13,7 +13,7 @@ export type WebSocket = {
   resume(): void;
   terminate(): void;
   pong(): void;
-  on(event: 'message' | 'ping', listener: () => void): void;
+  on(event: 'message', listener: () => void): void;
 };
 type Receiver = Readonly<
   Record<(typeof RECEIVER_FIELDS)[number], number> & Record<(typeof PART_LISTS)[number], Buffer[]>
@@ -86,6 +86,15 @@ export function partialMessageOf(webSocket: WebSocket): { receivedBytes: number;
 
 /** The lists in which `ws` keeps the parts of the message that is arriving. Neighbours in a list may be joined. */
 export const partsOf = (webSocket: WebSocket): Buffer[][] => PART_LISTS.map((list) => receiverOf(webSocket)[list]);
+
+/**
+ * Makes `ws` close the connection at a ping while `count` pongs are unwritten. engine.io does not pass that option on.
+ * @throws if `ws` has no such limit
+ */
+export function limitUnreadPongs(webSocket: WebSocket, count: number): void {
+  if (!('_maxPendingAutoPongs' in webSocket)) throw changed('the limit of ws on pongs');
+  webSocket._maxPendingAutoPongs = count;
+}
 
 /** Stops reading until every caller has called the function that it got. */
 export function pauseInput(webSocket: WebSocket): () => void {

@@ -11,7 +11,7 @@ import { MAX_SILENCE_MS, MAX_UNREAD_BYTES } from '../../../../apps/server/src/tr
 import { MAX_REQUEST_PARTS } from '../../../../apps/server/src/transport/sdk-wire/dense-frame.js';
 import { MAX_DEPTH } from '../../../../apps/server/src/transport/sdk-wire/frame-decoder.js';
 import { MAX_POLLED_PACKETS } from '../../../../apps/server/src/transport/socket-io/paced-input.js';
-import { SERVER_OPTIONS } from '../../../../apps/server/src/transport/socket-io/server-options.js';
+import { MAX_POLLED_CHUNKS, SERVER_OPTIONS } from '../../../../apps/server/src/transport/socket-io/server-options.js';
 import { MAX_UPLOADING_BYTES, SMALL_UPLOAD_BYTES } from '../../../../apps/server/src/transport/uploads/upload-limit.js';
 import { MAX_WAIT_MS } from '../../../../apps/server/src/transport/uploads/upload-pool.js';
 import * as contracts from '../../../../libs/contracts/src/limits.js';
@@ -61,6 +61,7 @@ export const LOAD_LIMITS: readonly Limit[] = [
   limit`HTTP | Pause in reading a response or backup | ${time(same(MAX_SILENCE_MS, MAX_BACKUP_STALL_MS))} | Connection closed`,
   limit`HTTP | Unread responses on one node | ${size(MAX_UNREAD_BYTES)} | Reads get OVERLOADED`,
   limit`Socket.IO | Packets in one polling request | ${MAX_POLLED_PACKETS} | Connection closed`,
+  limit`Socket.IO | Chunks in which the body of a polling request arrives | ${MAX_POLLED_CHUNKS} | 413, session closed`,
   limit`Socket.IO | Time for the handshake, or to answer a ping | ${time(same(Number(SERVER_OPTIONS.connectTimeout), Number(SERVER_OPTIONS.pingTimeout)))} | Connection closed`,
   limit`Socket.IO | Pending requests; waiting acquires | ${protocol.MAX_PENDING_REQUESTS_PER_CONNECTION} each per connection | OVERLOADED`,
   limit`Socket.IO | Data queued for one client | ${size(REFUSE_READS_BYTES)}; ${size(DISCONNECT_BYTES)} | Reads get OVERLOADED; closed`,

@@ -32,13 +32,15 @@ export function paceInput({ engine }: Server, poolOf: (connection: Socket['conn'
   engine.use((request: IncomingMessage, response: ServerResponse, next: () => void) => {
     const inbox = request.method === 'POST' ? inboxes.get(queryOf(request).get('sid')) : undefined;
     if (inbox === undefined) return next();
-    inbox.whenRoom(() => {
+    const read = (): void => {
       const upload = new BodyUpload(request, poolOf(inbox.connection), MAX_BODY_BYTES);
       upload.follow(() => request.destroy());
       response.once('close', () => Inbox.whenEmpty(inbox.connection, () => upload.release()));
       limitPackets(request);
       next();
-    });
+    };
+    // The body flows from the next tick on, and Engine.IO subscribes some microtasks after `next`. Only within a microtask does that come first.
+    inbox.whenRoom(() => queueMicrotask(read));
   });
 }
 

@@ -113,6 +113,16 @@ describe.each([
     expect(socket.destroyed).toBe(false);
   });
 
+  it('gets a pong for each of many pings that arrive together', async () => {
+    const socket = await admitted();
+    let text = '';
+    socket.on('data', (chunk: Buffer) => (text += chunk.toString('latin1')));
+    const pongCount = (): number => text.split(`${String.fromCodePoint(PONG)}\x01x`).length - 1;
+    socket.write(Buffer.concat(Array.from({ length: 1_024 }, () => frame(PING, 'x'))));
+    await expect.poll(() => pongCount() === 1_024 || socket.destroyed).toBe(true);
+    expect(socket.destroyed).toBe(false);
+  });
+
   it('gets further pings with TLS while its pong waits behind a message', async () => {
     const socket = await admitted(true);
     let pingCount = 0;

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Server, Socket } from 'socket.io';
 import type { ConnectionSlot } from '@latchkey/node-service';
 import {
+  limitUnreadPongs,
   onWebSocket,
   partialMessageOf,
   partsOf,
@@ -21,9 +22,8 @@ import type { Reservation } from './upload-pool.js';
  * SDK tries another route.
  */
 const PONG_INTERVAL_MS = 400;
-/** `ws` responds to every ping, however many of its pongs the client has left unread. */
+/** The default of `ws` is 60, which a client can reach while a large response holds up its pongs. */
 const MAX_UNREAD_PONGS = 1_024;
-const MAX_PONG_BYTES = 127;
 
 /** @param connection undefined once it has closed */
 type SlotOf = (request: IncomingMessage, connection: Socket['conn'] | undefined) => ConnectionSlot | undefined;
@@ -39,7 +39,7 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
     /** The bytes read since the message began. A fragment keeps its whole chunk alive, control frames included. */
     let heldBytes = 0;
     const maxBytes = engine.opts.maxHttpBufferSize ?? 0;
-    limitUnreadPongs(webSocket);
+    limitUnreadPongs(webSocket, MAX_UNREAD_PONGS);
     const pong = (): void => {
       if (webSocket.bufferedAmount === 0) webSocket.pong();
     };
@@ -81,14 +81,5 @@ export function limitMessageUploads(engine: Server['engine'], limit: UploadLimit
       clearInterval(pongs);
       reservation?.release();
     });
-  });
-}
-
-function limitUnreadPongs(webSocket: WebSocket): void {
-  let count = 0;
-  webSocket.on('ping', () => {
-    // TLS is still writing the pong for this ping.
-    count = webSocket.bufferedAmount <= MAX_PONG_BYTES ? 0 : count + 1;
-    if (count > MAX_UNREAD_PONGS) webSocket.terminate();
   });
 }
