@@ -73,7 +73,7 @@ x-orders: &orders
     dockerfile: examples/nest-orders/Dockerfile
     network: ${BUILD_NETWORK:-default}
   restart: unless-stopped
-  # Nest ends a graceful shutdown by signalling itself, which has no effect on process 1.
+  # Process 1 would ignore a signal that comes before the application has its handler.
   init: true
   environment:
     LATCHKEY_ENDPOINTS: http://n1:7301,http://n2:7301,http://n3:7301
@@ -89,8 +89,8 @@ x-orders: &orders
     - ALL
   security_opt:
     - no-new-privileges:true
-  # Work under a lock has 20 s to finish.
-  stop_grace_period: 25s
+  # Requests have 7 s to finish, and work under a lock then has 20 s.
+  stop_grace_period: 30s
 
 services:
   n1:

@@ -1,4 +1,4 @@
-import { Module, type OnApplicationShutdown } from '@nestjs/common';
+import { Module, type BeforeApplicationShutdown } from '@nestjs/common';
 import { connect, Latchkey, LiveConfig } from '@latchkey/sdk';
 import { OrdersController } from './orders.controller';
 
@@ -15,10 +15,11 @@ const endpoints = (process.env.LATCHKEY_ENDPOINTS ?? 'http://127.0.0.1:7301').sp
     },
   ],
 })
-export class AppModule implements OnApplicationShutdown {
+export class AppModule implements BeforeApplicationShutdown {
   constructor(private readonly latchkey: Latchkey) {}
 
-  async onApplicationShutdown(): Promise<void> {
+  // Nest waits for open connections after this hook, so a hung request does not delay its start.
+  async beforeApplicationShutdown(): Promise<void> {
     await this.latchkey.shutdown();
   }
 }

@@ -45,9 +45,7 @@ describe('a service of the manual', { tags: NEEDED }, () => {
     await outputOf(replica.caller);
   });
 
-  // With enableShutdownHooks(), Nest has stopped the work before it waits for such a connection.
-  const closingFirst = Object.entries(REQUESTS).filter(([name]) => !/nest\/(?!shutdown)|^examples/.test(name));
-  it.each(closingFirst)('%s ends although a connection sends nothing', async (name, request) => {
+  it.each(Object.entries(REQUESTS))('%s ends although a connection sends nothing', async (name, request) => {
     const replicas = await Replicas.of(name, undefined, request.setup);
     const replica = await replicas.startWorking('old', request.ready ?? 'echo $PORT');
     await outputOf(replica.caller);
@@ -68,6 +66,31 @@ describe('a service of the manual', { tags: NEEDED }, () => {
     await Promise.all([stopsInOrder(replicas, replica), sleep(1.5 * SHUTDOWN_WAIT_MS).then(() => lock.release())]);
     await outputOf(replica.caller);
   });
+
+  it('of Nest responds to a request that still holds its lock when the application begins to close', async () => {
+    const name = 'docs/guide/nest/shutdown.md app';
+    const service = SERVICES[name] ?? expect.fail(name);
+    const withHook = (source: string): string =>
+      withStep(service)(source).replace('onApplicationShutdown()', "onModuleDestroy() { console.log('closing'); }\n$&");
+    const replicas = await Replicas.of(name, withHook);
+    const finish = replicas.hold('old');
+    const replica = await replicas.startWorking('old', service.trigger);
+    await replicas.begins('old', replica);
+    await Promise.all([stopsInOrder(replicas, replica), expect.poll(replica.output).toContain('closing').then(finish)]);
+    expect(await outputOf(replica.caller)).toBe('paid');
+  });
+
+  it.each(['docs/guide/nest/shutdown.md app', 'examples/commonjs-nest'])(
+    '%s ends although a request hangs',
+    async (name) => {
+      const service = SERVICES[name] ?? expect.fail(name);
+      const replicas = await Replicas.of(name, withStep(service));
+      replicas.hold('old');
+      const replica = await replicas.startWorking('old', service.trigger);
+      await replicas.begins('old', replica);
+      await stopsInOrder(replicas, replica);
+    },
+  );
 
   it.each(['docs/guide/shutdown.md server', 'docs/guide/nest/shutdown.md app'])(
     '%s tells a caller that keeps its connection busy to close it',

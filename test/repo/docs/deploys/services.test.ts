@@ -1,5 +1,6 @@
 // @module-tag posix
 import { expect, it } from 'vitest';
+import { DEFAULT_SHUTDOWN_TIMEOUT_MS } from '../../../../apps/sdk/src/shutdown/client-shutdown.js';
 import { codeBlocks, readDocuments } from '../documents.js';
 import { findServices, LOCKS, NOT_DEPLOYED, REQUESTS, SERVICES, STOP_LINE, WITHOUT_STEP } from './services.js';
 
@@ -36,4 +37,38 @@ it('handles both signals, however often they come', () => {
   expect(new Set(lines.map((line) => line.trim().replace(/\s+/g, ' ')))).toEqual(
     new Set(["for (const name of ['SIGINT', 'SIGTERM']) process.on(name"]),
   );
+});
+
+const MAIN_FILES = readDocuments(/^examples\/.*\/main\.ts$/);
+const CODE = [
+  ...readDocuments(/^(README|apps\/sdk\/README|(docs|examples)\/.*)\.md$/).flatMap((page) =>
+    codeBlocks(page, /^[jt]s$/),
+  ),
+  ...readDocuments(/^examples\/.*\.ts$/),
+];
+
+// examples/commonjs-nest compiles it as CommonJS, and examples/nest-orders as an ES module.
+it('has one main.ts for Nest, in every page and example', () => {
+  const mains = CODE.filter(
+    (code) =>
+      code.text.includes('NestFactory.create(') || /\bmain\.ts\b/.test('info' in code ? `${code.info}` : code.path),
+  );
+  expect(mains.map(({ path }) => path)).toEqual(
+    expect.arrayContaining(['docs/guide/nest/setup.md', 'examples/commonjs-nest/src/main.ts']),
+  );
+  for (const { path, text } of mains) expect(text, path).toBe(MAIN_FILES[0]?.text);
+  expect(CODE.filter(({ text }) => text.includes('enableShutdownHooks')).map(({ path }) => path)).toEqual([]);
+  const advice = readDocuments(/\.md$/).filter(({ text }) =>
+    /(?<!not )\bcall\s+`(app\.)?enableShutdownHooks/i.test(text),
+  );
+  expect(advice.map(({ path }) => path).filter((path) => path !== 'CHANGELOG.md')).toEqual([]);
+});
+
+it("leaves each server's shutdown time to end within the usual grace period", () => {
+  const [graceMs, closeMs] = [30_000, 2_000];
+  const waits = CODE.flatMap(({ text }) => [
+    ...text.matchAll(/(?:closeAllConnections\(\), |finishRequests\(\), sleep\()([\d_]+)/g),
+  ]).map(([, digits = '']) => Number(digits.replaceAll('_', '')));
+  expect(waits.length).toBeGreaterThan(5);
+  expect(Math.max(...waits) + DEFAULT_SHUTDOWN_TIMEOUT_MS + closeMs).toBeLessThan(graceMs);
 });
