@@ -186,7 +186,8 @@ export {
 export { needsReview, warned, WARNING_CODES } from './plan.js';
 export type { ConfigNote, ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from './plan.js';
 export { shellWord } from './shell-word.js';
-export { JOB_KINDS, jobResources, type JobKind } from './jobs/job-grants.js';
+export { PROBLEM_AFTER_MS, PROBLEM_KINDS, type Problem, type ProblemKind, type ProblemList } from './problems.js';
+export { isLockOfJob, JOB_KINDS, jobResources, type JobKind } from './jobs/job-grants.js';
 export { describeCrashes, escapePartitionName, PartitionKeys, partitionNames } from './jobs/partition-records.js';
 export type {
   CrashRecord,

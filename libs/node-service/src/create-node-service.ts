@@ -33,6 +33,7 @@ import type { NodeOptions } from './node-options.js';
 import type { Loggers } from './ports/loggers.js';
 import type { RandomSource } from './ports/random.js';
 import type { Stores } from './ports/stores.js';
+import { ProblemFinder } from './problems/problem-finder.js';
 import { ClientConnection, type ClientLink } from './requests/client-connection.js';
 import { RequestExecutor, type ExecutorParts } from './requests/request-executor.js';
 import { WatchHub } from './watch/watch-hub.js';
@@ -84,6 +85,7 @@ export type NodeService = {
   readonly auth: AuthAdministration;
   readonly administration: Administration;
   readonly browse: Browse;
+  readonly problems: ProblemFinder;
   readonly slots: ConnectionSlots;
   readonly early: EarlyRenewals;
   /** Opens the stores and listens to peers. @throws LogStoreError, and the transport's errors */
@@ -120,6 +122,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const leases = attachLeaseClient(core);
   const lockWatches = attachLockWatches(core);
   const acquisitions = attachLocks(core, leases);
+  const locks = acquisitions.view;
+  const problems = new ProblemFinder(node, clock, locks, options.longHolds);
   attachCompactor(core);
   const { watches: rollouts, rollCall } = attachRollouts(core, attachLessor(core));
   const watchHub = attachWatchHub(core, past);
@@ -134,7 +138,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     reader,
     past,
     ...configParts(core, past, parts),
-    locks: acquisitions.view,
+    locks,
+    waits: problems.waits,
     requireUpgrade: (feature, version = BEHAVIOURS.clusterVersion) => node.clusterVersion.require(feature, version),
     leases,
     rollCall,
@@ -158,7 +163,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     watchHub,
     waiters: acquisitions.waiters,
     administration: attachAdministration(core, status),
-    browse: new Browse({ node, access, events, clock, leases, locks: acquisitions.view }),
+    browse: new Browse({ node, access, events, clock, leases, locks, problems }),
+    problems,
     access,
     slots: new ConnectionSlots(access, clock, identityLimits),
     auth: new AuthAdministration(access, reader, random),

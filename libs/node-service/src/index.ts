@@ -48,3 +48,5 @@ export { loadForTakeover } from './standby/takeover-load.js';
 export { Election } from './standby/election.js';
 export type { CandidateNode, ElectionHost, Readiness, Route } from './standby/election-host.js';
 export type { Standbys } from './standby/standbys.js';
+export { commandLine, type Finding } from './problems/finding.js';
+export type { Findings } from './problems/problem-finder.js';

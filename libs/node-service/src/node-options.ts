@@ -57,6 +57,8 @@ export type NodeOptions = {
   readonly quotaBytes?: number;
   /** The cluster version is not raised above this while the node is a member. Default: the newest. */
   readonly maxClusterVersion?: number;
+  /** Prefixes of the locks that are held for long on purpose, and so are never a problem. Default: none. */
+  readonly longHolds?: readonly string[];
   /** The processes that share this node's store. Set only with `LATCHKEY_STANDBY`. */
   readonly standbys?: Standbys;
 };

@@ -5,8 +5,8 @@ import { ClusterHealth, ClusterNode, NodeStatus, wireError, type Principal } fro
 import { Caller, Public } from '../auth/auth.guard.js';
 import { ApiFileRoute, ApiRoute } from '../docs/api-route.js';
 import type { Json } from '../docs/api-schemas.js';
-import { JobMetrics } from '../metrics/jobs/job-metrics.js';
 import { Metrics } from '../metrics/metrics.js';
+import { ProblemSource } from '../problems/problem-source.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { StreamedReply } from '../transport/http/route-parameters.js';
 
@@ -21,7 +21,7 @@ export class ClusterController {
     @Inject(NodeStatus) private readonly nodeStatus: NodeStatus,
     @Inject(ClusterNode) private readonly node: ClusterNode,
     @Inject(Metrics) private readonly nodeMetrics: Metrics,
-    @Inject(JobMetrics) private readonly jobMetrics: JobMetrics,
+    @Inject(ProblemSource) private readonly problems: ProblemSource,
     @Inject(ClusterHealth) private readonly clusterHealth: ClusterHealth,
     @Inject(SETTINGS) private readonly settings: NodeSettings,
   ) {}
@@ -55,8 +55,8 @@ export class ClusterController {
     // The next scrape shows the result.
     await this.settings.standbys?.checkLogins(0);
     const { contentType, text } = await this.nodeMetrics.scrape();
-    const jobs = await this.jobMetrics.scrape(principal);
-    response.writeHead(200, { 'content-type': contentType }).end(Buffer.concat([Buffer.from(text), ...jobs]));
+    const problems = await this.problems.scrape(principal);
+    response.writeHead(200, { 'content-type': contentType }).end(Buffer.concat([Buffer.from(text), ...problems]));
   }
 
   @Get('v1/status')

@@ -45,7 +45,7 @@ export class BrowseController {
   locks(@QueryFields() query: BrowseLocksQuery, @Caller() principal: Principal): Promise<BrowsePage<QueueSummary>> {
     return this.service.browse.queues(
       'locks',
-      { ...pageRequest(query), isGrouped: query.grouped === 'true' },
+      { ...pageRequest(query), isGrouped: query.grouped === 'true', hasProblemsFirst: query.problemsFirst === 'true' },
       principal,
     );
   }

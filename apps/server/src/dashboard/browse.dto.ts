@@ -21,6 +21,7 @@ export class BrowseQuery {
 
 export class BrowseLocksQuery extends BrowseQuery {
   @OptionalField() @IsFlagText("Counts the locks of a partition group in its coordinator's entry.") grouped?: string;
+  @OptionalField() @IsFlagText('Lists the locks that are problems first.') problemsFirst?: string;
 }
 
 export class BrowseSettingsQuery extends BrowseQuery {

@@ -9,6 +9,7 @@ import type { LazyItems } from '../json/json-chunks.js';
 import * as kv from '../kv/kv.schemas.js';
 import * as leases from '../leases/leases.schemas.js';
 import * as locks from '../locks/locks.schemas.js';
+import * as problems from '../problems/problems.schemas.js';
 import * as rollouts from '../rollouts/rollouts.schemas.js';
 import { ApiError, Deleted, SettingWarning, Written } from './shared-schemas.js';
 
@@ -30,6 +31,7 @@ export const API_SCHEMAS = {
   ...kv,
   ...leases,
   ...locks,
+  ...problems,
   ...rollouts,
 };
 

@@ -1,4 +1,4 @@
-import { eventLoopScheduler, oneStep } from '@latchkey/scheduler';
+import { eventLoopScheduler, oneStep, type Steps } from '@latchkey/scheduler';
 
 const STEP_MS = 2;
 
@@ -10,6 +10,19 @@ export const inLaterTurn = <Result>(work: (hasTime: () => boolean) => Result): P
       return work(() => performance.now() < endMs);
     }),
   );
+
+/** Runs the steps in as many later turns as they need. */
+export async function inTurns<Result>(steps: Steps<Result>): Promise<Result> {
+  for (;;) {
+    const step = await inLaterTurn((hasTime) => {
+      for (;;) {
+        const next = steps.next();
+        if (next.done === true || !hasTime()) return next;
+      }
+    });
+    if (step.done === true) return step.value;
+  }
+}
 
 /** Resolves once timers and sockets have been served. A single step could still run at the end of the current turn. */
 export async function afterWholeTurn(): Promise<void> {

@@ -224,6 +224,10 @@ export class Environment {
   @Min(0, { message: 'must be 0 (unlimited) or more' })
   LATCHKEY_MAX_UNAUTHENTICATED_CONNECTIONS: number = DEFAULT_IDENTITY_LIMITS.unauthenticatedConnections;
 
+  /** Prefixes of the locks that are held for long on purpose, separated by commas. */
+  @IsString()
+  LATCHKEY_LONG_HOLDS = '';
+
   /** Origins of the web pages that may use this node, separated by commas. */
   @IsString()
   LATCHKEY_ALLOWED_ORIGINS = '';

@@ -119,9 +119,13 @@ function checkTogether(environment: Environment, factories: PluginFactories): No
     maxClusterVersion: environment.LATCHKEY_MAX_CLUSTER_VERSION,
     verifyIntervalMs: environment.LATCHKEY_VERIFY_INTERVAL_MS,
     maxValueBytes: environment.LATCHKEY_MAX_VALUE_BYTES,
+    longHolds: prefixesOf(environment.LATCHKEY_LONG_HOLDS),
     logLevels: parseLogLevels(environment.LATCHKEY_LOG_LEVEL),
   };
 }
+
+/** An empty prefix, as after a trailing comma, would match every name. */
+const prefixesOf = (list: string): string[] => list.split(',').flatMap((prefix) => prefix.trim() || []);
 
 function refuseUnknown(variables: Variables): void {
   const known = new Set<string>([...variableNames(new Environment()), ...FOREIGN_VARIABLES]);

@@ -18,3 +18,6 @@ export function jobResources(kind: JobKind, name: string): JobResources {
   const { claim, records } = new CronKeys(name);
   return { lock: claim, key: claim, records: /[*/]$/.test(name) ? records.slice(0, -1) : records };
 }
+
+/** Whether the name is among those of cron jobs, partitions and `runOnce`, whose callers are meant to wait. */
+export const isLockOfJob = (name: string): boolean => /^(?:cron|partitions|once)\//.test(name);

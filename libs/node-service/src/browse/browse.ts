@@ -17,6 +17,7 @@ import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import { settingKey } from '../config/config-command.js';
 import type { LockView } from '../locks/lock-view.js';
+import type { ProblemFinder } from '../problems/problem-finder.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { errorBodyOfReplica, wireError } from '../wire/wire-error.js';
 import { ActivityLog } from './activity-log.js';
@@ -42,6 +43,7 @@ type BrowseParts = {
   readonly locks: LockView;
   readonly leases: LeaseClient;
   readonly access: AccessControl;
+  readonly problems: ProblemFinder;
 };
 
 /**
@@ -145,7 +147,7 @@ export class Browse {
     needs: readonly Need[],
     list: (context: QueueContext) => Result | Promise<Result>,
   ): Promise<Result> {
-    const { node, clock, locks, access } = this.parts;
+    const { node, clock, locks, access, problems } = this.parts;
     await access.authorize(principal, needs);
     const { reader } = node.state;
     if (reader.lastApplied === 0) throw wireError('UNAVAILABLE', 'this node has not loaded its state yet');
@@ -154,7 +156,7 @@ export class Browse {
     this.runningCount += 1;
     try {
       const viewer = viewerOf(access.guard(principal, []), reader);
-      return await list({ reader, clock, locks, terms: this.terms, viewer });
+      return await list({ reader, clock, locks, problems, terms: this.terms, viewer });
     } finally {
       this.runningCount -= 1;
     }

@@ -1,16 +1,18 @@
-import type {
-  BrowsePage,
-  HoldSummary,
-  QueueDetail,
-  QueueEntrySummary,
-  QueueSummary,
-  WireQueueSpace,
+import {
+  isLockOfJob,
+  type BrowsePage,
+  type HoldSummary,
+  type QueueDetail,
+  type QueueEntrySummary,
+  type QueueSummary,
+  type WireQueueSpace,
 } from '@latchkey/contracts';
 import { oneStep, schedulerOf } from '@latchkey/scheduler';
 import { leaseId, type QueueEntryInfo } from '@latchkey/state-machine';
 import { lastInstanceOf } from '../instances/wire-instance.js';
 import type { LockView } from '../locks/lock-view.js';
 import { queueNames } from '../kv/pages.js';
+import type { ProblemFinder } from '../problems/problem-finder.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import type { ElectionTerms } from './election-terms.js';
 import { matcherOf, pageOf, previewOf, scan, sorted, type ListingContext, type PageRequest } from './listing.js';
@@ -18,17 +20,22 @@ import { matcherOf, pageOf, previewOf, scan, sorted, type ListingContext, type P
 const MAX_DETAIL_ENTRIES = 100;
 const COORDINATOR_OF_LOCK = /^partitions\/[^/]+(?=\/[^/]+$)/;
 
-export type QueuePageRequest = PageRequest & { readonly isGrouped?: boolean };
-export type QueueContext = ListingContext & { readonly locks: LockView; readonly terms: ElectionTerms };
+export type QueuePageRequest = PageRequest & { readonly isGrouped?: boolean; readonly hasProblemsFirst?: boolean };
+export type QueueContext = ListingContext & {
+  readonly locks: LockView;
+  readonly terms: ElectionTerms;
+  readonly problems: Pick<ProblemFinder, 'hasLock'>;
+};
 
-/** Lists a page of queues: the longest first, and the rest in name order. */
+/** Lists a page of queues: the longest first, and the rest in name order. With `hasProblemsFirst`, the locks of jobs count as short. */
 export async function listQueues(
   context: QueueContext,
   space: WireQueueSpace,
   page: QueuePageRequest,
 ): Promise<BrowsePage<QueueSummary>> {
-  const { reader, clock, viewer } = context;
+  const { reader, clock, viewer, problems } = context;
   const matches = matcherOf(page.search);
+  const stuck: string[] = [];
   const busy: { name: string; length: number }[] = [];
   const quiet: string[] = [];
   const partitionCounts = new Map<string, number>();
@@ -39,11 +46,12 @@ export async function listQueues(
     if (group !== undefined && isListed(group) && reader.queueLength(space, group) > 0)
       return void partitionCounts.set(group, (partitionCounts.get(group) ?? 0) + 1);
     const length = reader.queueLength(space, name);
-    if (length > 1) busy.push({ name, length });
+    if (page.hasProblemsFirst === true && problems.hasLock(name)) stuck.push(name);
+    else if (length > 1 && !(page.hasProblemsFirst === true && isLockOfJob(name))) busy.push({ name, length });
     else quiet.push(name);
   });
   const names = (await sorted(clock, busy, (a, b) => b.length - a.length)).map(({ name }) => name);
-  return pageOf(clock, names.concat(quiet), page, (name) => {
+  return pageOf(clock, stuck.concat(names, quiet), page, (name) => {
     const partitionCount = partitionCounts.get(name);
     return { ...summarize(context, space, name, 1), ...(partitionCount !== undefined && { partitionCount }) };
   });

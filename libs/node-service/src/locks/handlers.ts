@@ -29,7 +29,8 @@ export const LOCK_HANDLERS = {
   },
   lockInspect: {
     needs: ({ space, name }) => [queueNeed('read', space, bytesOfText(name))],
-    *read({ locks, leases }, { space, name, blockersOf, consistency }) {
+    *read({ locks, leases, waits }, { space, name, blockersOf, consistency }) {
+      if (space === 'locks' && blockersOf !== undefined) waits?.waitsBehind(bytesOfText(name), leaseId(blockersOf));
       const lock = yield* locks.inspect(space, name, blockersOf === undefined ? null : leaseId(blockersOf));
       return consistency === 'serializable' ? lock : withTimeLeft(leases, lock, lock.holders);
     },

@@ -92,6 +92,11 @@ export class LockView {
     return space === 'locks' ? withOwner(holder) : holder;
   }
 
+  /** When a holder got its lock, also while it serves its lock delay. */
+  grantedAtMs(name: string, { leaseId, record }: Entry, space: WireQueueSpace = 'locks'): number {
+    return this.reader.queueKeyDetails(record.key)?.grantedAtMs ?? this.times.sinceMs({ space, name, leaseId }, record);
+  }
+
   /** The present holders, as many as fit in a response, and the finished holds. */
   history(name: string): ResultOf<'lockHistory'> | Promise<ResultOf<'lockHistory'>> {
     return schedulerOf(this.clock).run(this.historySteps(name));
@@ -167,9 +172,8 @@ export class LockView {
   }
 
   /** When the entry began to wait, to hold, or to serve its lock delay. */
-  private startMs(space: WireQueueSpace, name: string, { leaseId, record }: Entry): number {
-    if (this.isDelayed({ leaseId, record })) return record.updatedAtMs;
-    return this.reader.queueKeyDetails(record.key)?.grantedAtMs ?? this.times.sinceMs({ space, name, leaseId }, record);
+  private startMs(space: WireQueueSpace, name: string, entry: Entry): number {
+    return this.isDelayed(entry) ? entry.record.updatedAtMs : this.grantedAtMs(name, entry, space);
   }
 
   /** The owner is still the bytes of the key's value. */

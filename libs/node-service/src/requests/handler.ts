@@ -8,6 +8,7 @@ import type { ConfigParts } from '../config/config-parts.js';
 import type { SettingsWrite } from '../config/planner/review.js';
 import type { PastValues } from '../history/past-values.js';
 import type { LockView } from '../locks/lock-view.js';
+import type { PastWaits } from '../problems/past-waits.js';
 import type { RollCall } from '../rollouts/roll-call.js';
 import type { Standbys } from '../standby/standbys.js';
 import type { WireError } from '../wire/wire-error.js';
@@ -18,6 +19,7 @@ export type HandlerParts = {
   readonly reader: StateReader;
   readonly past: PastValues;
   readonly locks: LockView;
+  readonly waits?: PastWaits;
   readonly leases: LeaseClient;
   readonly rollCall: RollCall;
   readonly config: ConfigParts;

@@ -78,21 +78,24 @@ function usesCandidate({ rollouts }: StateReader, prefix: string, { leaseId, rea
   return participant?.state === 'canary' && participant.readerIds.includes(readerId);
 }
 
-/**
- * The revision of the last write to a reader's settings in one namespace. Deletions are found in the settings' history.
- */
+/** The revision of the last write to a reader's settings in one namespace. */
 function* lastWriteOf(reader: StateReader, prefix: string, view: ReaderView): Steps<number> {
   let last = 0;
-  const note = (key: Key): void => {
-    last = Math.max(last, reader.get(key)?.modRevision ?? reader.configHistory.versions(key).at(-1)?.modRevision ?? 0);
-  };
-  for (const name of namesOutsideFolder(view)) note(toKey(prefix + name));
-  const folder = prefix + folderOf(view.path);
-  yield* eachInSteps(currentKeys(reader, folder), note);
-  yield* eachInSteps(keysWithHistory(reader, folder), note);
+  yield* eachInSteps(keysOfView(reader, prefix, view), (key) => (last = Math.max(last, lastWriteTo(reader, key))));
   yield;
   return last;
 }
+
+/** A reader's settings in one namespace, deleted ones too. A key may come twice. */
+export function* keysOfView(reader: StateReader, prefix: string, view: ReaderView): IterableIterator<Key> {
+  for (const name of namesOutsideFolder(view)) yield toKey(prefix + name);
+  yield* currentKeys(reader, prefix + folderOf(view.path));
+  yield* keysWithHistory(reader, prefix + folderOf(view.path));
+}
+
+/** Deletions are found in the settings' history. */
+export const lastWriteTo = (reader: StateReader, key: Key): number =>
+  reader.get(key)?.modRevision ?? reader.configHistory.versions(key).at(-1)?.modRevision ?? 0;
 
 function byInstance(one: ReaderStatus, other: ReaderStatus): number {
   const field = (['name', 'host', 'pid', 'lease', 'path'] as const).find((name) => one[name] !== other[name]);

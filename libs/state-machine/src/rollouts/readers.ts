@@ -21,7 +21,7 @@ export const NO_REPORTER: Reporter = { identity: '', credential: '', audience: n
 /** A session's subscription to settings (one `live` call in the SDK), with its latest report. */
 export type Reader = ReaderReport & Reporter & { readonly leaseId: LeaseId; readonly readerId: number };
 
-export type ReadersReader = Pick<Readers, 'get' | 'inNamespace' | 'byView' | 'unitsOf'>;
+export type ReadersReader = Pick<Readers, 'get' | 'prefixes' | 'inNamespace' | 'byView' | 'unitsOf'>;
 
 export function encodeReport(sink: ByteSink, report: ReaderReport): void {
   encodeNames(sink, report.prefixes);
@@ -114,6 +114,11 @@ export class Readers {
   /** In no fixed order. */
   ofSession(leaseId: LeaseId): Iterable<Reader> {
     return this.#byLease.get(leaseId)?.values() ?? [];
+  }
+
+  /** The namespaces that have a reader, as prefixes, in order. */
+  prefixes(): readonly string[] {
+    return [...this.#byPrefix.keys()].sort();
   }
 
   /** In no fixed order. */

@@ -7,6 +7,7 @@ export async function tourCluster(api: CheckedApi): Promise<void> {
   await api.ok('addMember', { body: { id: 'n2', peerUrl: `http://127.0.0.1:${port}` } });
   await api.ok('listMembers');
   await api.ok('getClusterHealth');
+  await api.ok('listProblems');
   await api.fails('UNAVAILABLE', 'promoteMember', { id: 'n2' });
   await api.ok('promoteMember', { id: 'n1' });
   await api.ok('removeMember', { id: 'n2' });

@@ -85,6 +85,7 @@ export function leaseRules({ name, lease: own, foreignLease }: Scene): readonly 
     rule([], ...uses(own), ...revocations(UNKNOWN_LEASE)),
     rule([], binary({ op: 'leaseGrant', ...terms }), http('POST /v1/leases', terms), event('lease:grant', terms)),
     rule([], binary({ op: 'leaseList' }), http('GET /v1/leases'), http('GET /v1/browse/sessions')),
+    rule([], http('GET /v1/problems')),
     rule([], binary({ op: 'instanceList' }), http('GET /v1/instances')),
     rule(
       ['admin'],

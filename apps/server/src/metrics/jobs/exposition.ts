@@ -9,9 +9,9 @@ const SUBJECTS_PER_STEP = 100;
 
 type Family = { readonly chunks: Buffer[]; lines: string; readonly unnamed: Map<string, number> };
 
-const headOf = (name: string, help: string): string => `\n# HELP ${name} ${help}\n# TYPE ${name} gauge\n`;
-const gaugeOf = (name: string, help: string, value: number): string => `${headOf(name, help)}${name} ${value}\n`;
-const escaped = (name: string): string => name.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
+export const headOf = (name: string, help: string): string => `\n# HELP ${name} ${help}\n# TYPE ${name} gauge\n`;
+export const gaugeOf = (name: string, help: string, value: number): string => `${headOf(name, help)}${name} ${value}\n`;
+export const escaped = (name: string): string => name.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
 
 /** A reading as one caller may see it. Subjects that it gets no name for add up in the series that have none. */
 export async function expose(

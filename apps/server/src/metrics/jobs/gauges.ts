@@ -1,6 +1,8 @@
 import type { GroupStatus, JobProblem, JobStatus, PartitionStatus } from '@latchkey/job-status';
 import type { Sample, Subject, Summary } from './messages.js';
 
+const MAX_CAUSES = 10;
+
 type Gauge<Status> = {
   readonly name: string;
   readonly help: string;
@@ -96,5 +98,23 @@ export function summaryOf<Status extends JobStatus | GroupStatus>(
       Object.entries(gauge.read(status)).map(([label, value]): Sample => [gauge.name, Number(value ?? NaN), label]),
     )
     .filter(([, value]) => Number.isFinite(value));
-  return { kind, name, samples, needsAttention: status?.needsAttention ?? true };
+  const causes = status?.needsAttention === true ? causesOf(status) : [];
+  return { kind, name, samples, causes, needsAttention: status?.needsAttention ?? true };
+}
+
+function causesOf(status: JobStatus | GroupStatus): readonly string[] {
+  const all =
+    'partitions' in status ? [...status.problems, ...faultsOf(status)] : status.problems.map(({ message }) => message);
+  return all.length > MAX_CAUSES ? [...all.slice(0, MAX_CAUSES), `and ${all.length - MAX_CAUSES} more`] : all;
+}
+
+function faultsOf({ partitions, members }: GroupStatus): readonly string[] {
+  const instances = new Map(members.map(({ id, instance }) => [id, instance]));
+  return partitions.flatMap(({ name, state, owner, error }) => {
+    const instance = instances.get(owner ?? '');
+    const where = instance ? ` on ${instance.name}@${instance.host}[${instance.pid}]` : '';
+    if (error !== null) return `partition ${name} is ${state}${where}: ${error}`;
+    if (state === 'unassigned') return `partition ${name} is unassigned`;
+    return owner === null || instances.has(owner) ? [] : `partition ${name} is locked by ${owner}, which is no member`;
+  });
 }

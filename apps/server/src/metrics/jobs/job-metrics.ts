@@ -10,10 +10,10 @@ import { takeReading, type Reading } from './take-reading.js';
 
 const THREAD_IDLE_MS = 150_000;
 
-/** The state of cron jobs and partition groups, so that alerts work while their service is down. Only a scrape causes work. */
+/** The state of cron jobs and partition groups, so that alerts work while their service is down. Only a request causes work. */
 @Injectable()
 export class JobMetrics {
-  private readonly readings: Readings;
+  private readonly readings: Readings<Reading>;
   private thread: StatusThread | null = null;
   private idleTimer: NodeJS.Timeout | undefined;
   private isStopped = false;
@@ -25,14 +25,23 @@ export class JobMetrics {
     @Inject(LOGGERS) loggers: Loggers,
   ) {
     const appliedIndex = (): number => node.state.reader.lastApplied;
-    this.readings = new Readings({ take: () => this.take(), appliedIndex, logger: loggers.part('node') });
+    this.readings = new Readings({
+      subject: 'the state of jobs and partitions',
+      take: () => this.take(),
+      appliedIndex,
+      logger: loggers.part('node'),
+    });
   }
 
-  async scrape(principal: Principal): Promise<readonly Buffer[]> {
+  async read(): Promise<Reading | null> {
+    return this.node.state.reader.lastApplied === 0 ? null : this.readings.current();
+  }
+
+  expose(reading: Reading | null, principal: Principal): Promise<readonly Buffer[]> {
     const { node, access } = this;
     const { may } = access.guard(principal, []);
     return expose(
-      node.state.reader.lastApplied === 0 ? null : await this.readings.current(),
+      reading,
       // A node that is still replaying its log may not know yet that authentication is on.
       (subject) => node.hasCaughtUp && rangesToRead(subject).every((range) => may({ permission: 'read', range })),
     );

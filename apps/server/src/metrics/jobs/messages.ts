@@ -17,6 +17,11 @@ export type Item = KeyRecord | Observation;
 
 export type Sample = readonly [metric: string, value: number, label: string];
 
-export type Summary = Subject & { readonly needsAttention: boolean; readonly samples: readonly Sample[] };
+export type Summary = Subject & {
+  readonly needsAttention: boolean;
+  /** Why it needs attention, the most pressing first. Empty if its records cannot be understood. */
+  readonly causes: readonly string[];
+  readonly samples: readonly Sample[];
+};
 
 export type Summarize = (items: readonly Item[]) => Promise<readonly Summary[]>;

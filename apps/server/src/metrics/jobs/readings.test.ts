@@ -4,7 +4,7 @@ import { MAX_AGE_MS, MAX_WAIT_MS, Readings, REUSE_MS } from './readings.js';
 import type { Reading } from './take-reading.js';
 
 let node: { index: number; delayMs: number; isBroken: boolean; takenCount: number; warnings: string[] };
-let readings: Readings;
+let readings: Readings<Reading>;
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -17,6 +17,7 @@ beforeEach(() => {
     return { revision, summaries: [], isComplete: true };
   };
   readings = new Readings({
+    subject: 'the state of jobs and partitions',
     take,
     appliedIndex: () => node.index,
     logger: { warn: (text) => node.warnings.push(text) },

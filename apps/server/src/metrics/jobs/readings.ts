@@ -1,5 +1,4 @@
 import type { PartLogger } from '@latchkey/node-service';
-import type { Reading } from './take-reading.js';
 
 /** Well within the 10 s that Prometheus and `latchkey doctor` wait, so that the node's other metrics still arrive. */
 export const MAX_WAIT_MS = 4_000;
@@ -7,20 +6,22 @@ export const MAX_AGE_MS = 120_000;
 /** Time alone can make a job missed or stuck. */
 export const REUSE_MS = 500;
 
-type Source = {
+type Source<Reading> = {
+  /** What is read, for the log. */
+  readonly subject: string;
   readonly take: () => Promise<Reading>;
   readonly appliedIndex: () => number;
   readonly logger: Pick<PartLogger, 'warn'>;
 };
-type Attempt = { readonly index: number; readonly atMs: number; readonly reading: Promise<Reading | null> };
+type Attempt<Reading> = { readonly index: number; readonly atMs: number; readonly reading: Promise<Reading | null> };
 
 /** Takes one reading at a time, however many scrapers ask. Each gets one that has all that was applied when it asked. */
-export class Readings {
-  private latest: Attempt | null = null;
+export class Readings<Reading> {
+  private latest: Attempt<Reading> | null = null;
   private queued: Promise<Reading | null> | null = null;
   private finished: { readonly reading: Reading | null; readonly atMs: number } | null = null;
 
-  constructor(private readonly source: Source) {}
+  constructor(private readonly source: Source<Reading>) {}
 
   /** The previous reading if a new one takes too long. Null if it has failed, or there is no recent one. */
   current(): Promise<Reading | null> {
@@ -50,7 +51,7 @@ export class Readings {
     const atMs = performance.now();
     const reading = await this.source.take().catch((error: unknown) => {
       if (this.finished?.reading !== null)
-        this.source.logger.warn(`the metrics lack the state of jobs and partitions: ${String(error)}`);
+        this.source.logger.warn(`the metrics lack ${this.source.subject}: ${String(error)}`);
       return null;
     });
     this.finished = { reading, atMs };

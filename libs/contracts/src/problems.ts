@@ -1,0 +1,26 @@
+export const PROBLEM_KINDS = ['lock', 'setting', 'job', 'partitions'] as const;
+export type ProblemKind = (typeof PROBLEM_KINDS)[number];
+
+/** How long a lock may grant nothing, and an instance may stay behind its settings, before that is a problem. */
+export const PROBLEM_AFTER_MS = 60_000;
+
+/** Something that keeps an application from working. Applications chose parts of each text. */
+export type Problem = {
+  readonly kind: ProblemKind;
+  /** The lock, namespace, job or partition group. */
+  readonly name: string;
+  readonly cause: string;
+  /** A line for each holder, each reason that instances give, or each further fault. */
+  readonly details: readonly string[];
+  /** The command that ends the problem, or shows more of it. */
+  readonly command: string;
+};
+
+export type ProblemList = {
+  readonly problems: readonly Problem[];
+  readonly complete: boolean;
+  /** Why the list is incomplete. */
+  readonly gaps: readonly string[];
+  /** The problems whose names the caller may not read. */
+  readonly hiddenCount: number;
+};
