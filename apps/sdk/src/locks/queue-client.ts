@@ -12,6 +12,7 @@ import { LockWaits, type Wait } from './lock-waits.js';
 import type { StartedWork } from '../work/started-work.js';
 import { HeldEntry } from './held-entry.js';
 import type { LocalMutexes, MutexGuard } from './local-mutexes.js';
+import { LocalWaitReports } from './local-wait-reports.js';
 import { EntryWatches } from './entry-watches.js';
 import { acquireRequest, releaseRequest, type EntryTarget, type EntryRequest } from './entry-request.js';
 import { EvictionWatch } from './eviction-watch.js';
@@ -62,10 +63,12 @@ export class QueueClient {
   /** The lease under which the last entry was granted. */
   #lease: KeptLease | null = null;
   readonly #entryWatches: EntryWatches;
+  readonly #localWaits: LocalWaitReports;
 
   constructor(private readonly parts: QueueClientParts) {
     this.work = parts.work;
     this.waits = new LockWaits(parts.work, parts.sleeps);
+    this.#localWaits = new LocalWaitReports(parts);
     this.diagnostics = new LockDiagnostics(parts);
     this.#entryWatches = new EntryWatches({ ...parts, held: () => (this.evictions.isRefused ? this.#held : []) });
     this.evictions = new EvictionWatch({
@@ -182,7 +185,15 @@ export class QueueClient {
     const { mutexes, requests } = this.parts;
     const { space, name, waitMs = 0, signal } = request;
     const key = `${space}/${name}`;
-    let guard = request.waitMs === 0 ? null : await mutexes.enter(key, waitUntilMs, signal);
+    let guard: MutexGuard | null = null;
+    if (request.waitMs !== 0) {
+      const ended = this.#localWaits.begin(() => mutexes.holderOf(key));
+      try {
+        guard = await mutexes.enter(key, waitUntilMs, signal);
+      } finally {
+        ended(guard === null);
+      }
+    }
     if (guard !== null) return guard;
     if (mutexes.stateOf(key) === 'leaving') guard = await mutexes.enterNext(key, deadlineMs, signal);
     if (guard !== null) return guard;
