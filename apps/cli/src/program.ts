@@ -18,6 +18,7 @@ import { addLocksCommand } from './commands/locks/locks.js';
 import { addMemberCommands } from './commands/cluster/member.js';
 import { addNodeCommand } from './commands/setup/node.js';
 import { addPostgresCommand } from './commands/setup/postgres.js';
+import { addProblemsCommand } from './commands/cluster/problems.js';
 import { addRestoreCommand } from './commands/cluster/restore.js';
 import { addRolloutCommands } from './commands/rollouts/rollout.js';
 import { addStatusCommand } from './commands/cluster/status.js';
@@ -48,6 +49,7 @@ const COMMAND_GROUPS: Readonly<Record<string, readonly ((program: Command, outpu
   'Configuration:': [addConfigCommands, addRolloutCommands, addInstancesCommand],
   'Raw keys and leases:': [addKvCommands, addLeaseCommands],
   'Operate a cluster:': [
+    addProblemsCommand,
     addStatusCommand,
     addDoctorCommand,
     addMemberCommands,

@@ -21,6 +21,7 @@ import { writtenDiff } from './diff-text.js';
 import { writeAfterPlan } from './findings.js';
 import { remarkLines } from './plan-text.js';
 import { showPlan, type PlanFormat } from './show-plan.js';
+import { warnOfRejection } from './warn-of-rejection.js';
 import { withWarnings, type Written } from './written.js';
 
 /** By the fields of a plan, which its refusals name. */
@@ -62,7 +63,12 @@ export async function deliver(
         for (const line of remarkLines(written.warnings, written.result.notes)) output.note(line);
       return written;
     };
-    if (delivery.type === 'write') return print(options, output, await run({}));
+    if (delivery.type === 'write') {
+      const written = await run({});
+      print(options, output, written);
+      if (!json && written.isUnchanged !== true) await warnOfRejection(config, written.result.revision, output);
+      return;
+    }
     if (delivery.type === 'dryRun') {
       const written = await run(delivery.options);
       const { instances, accepted = false, warnings = [], ...diff } = written.diff ?? { revision: 0, changes: [] };

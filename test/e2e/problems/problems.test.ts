@@ -1,0 +1,115 @@
+import type { Grant, ProblemList } from '@latchkey/contracts';
+import { connect, type Latchkey } from '@latchkey/sdk';
+import { expect, it, onTestFinished } from 'vitest';
+import { run, runCli } from '../../support/cli.js';
+import { bearer, SecuredCluster } from '../../support/secured-cluster.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+import { LATCHKEY, startShell } from '../../support/shell.js';
+import { apply, countsOf, listOf, SILENT } from './asking.js';
+
+async function billing(endpoints: readonly string[], token?: string): Promise<Latchkey> {
+  const client = await connect({ endpoints, clientName: 'billing', sessionTtlMs: 120_000, ...(token && { token }) });
+  onTestFinished(() => client.close());
+  await client.config('billing').set('limit', 5);
+  (await client.config('billing').live('', { apply, reveal: true })).on('error', () => undefined);
+  return client;
+}
+
+const namesOf = ({ problems }: ProblemList): string[] => problems.map(({ kind, name }) => `${kind} ${name}`);
+
+it('has one list in the route, the metrics, the CLI and doctor, whose command ends a rejection', async () => {
+  await using cluster = await ServerCluster.start({ storage: 'memory' });
+  const { endpoints } = cluster;
+  const client = await billing(endpoints);
+  await expect.poll(async () => (await runCli(endpoints, ['problems'])).code).toBe(0);
+  expect(await countsOf(cluster.url('n1'))).toEqual({ lock: 0, setting: 0, job: 0, partitions: 0 });
+
+  const { revision } = await client.config('billing').set('limit', -1);
+  const fail = (): never => {
+    throw new Error('no \x1b[31mbank');
+  };
+  await client.cron('invoices', '0 3 1 1 *', fail, { logger: SILENT });
+  await runCli(endpoints, ['jobs', 'invoices', '--run']);
+  await client.partitions('feeds', { names: ['acme'], logger: SILENT }).join(fail);
+  for (const url of endpoints) {
+    const all = ['setting billing', 'job invoices', 'partitions feeds'];
+    await expect.poll(async () => namesOf(await listOf(url))).toEqual(all);
+    await expect.poll(() => countsOf(url)).toEqual({ lock: 0, setting: 1, job: 1, partitions: 1 });
+  }
+  const { code, stdout } = await runCli(endpoints, ['problems']);
+  expect(code).toBe(1);
+  expect(stdout).toMatch(/^setting billing: 1 instance rejects .*\n {2}billing@.*: .*limit must not be negative/);
+  expect(stdout).toContain('no \\x1b[31mbank\n  -> latchkey jobs invoices');
+  const doctor = await runCli(endpoints, ['doctor']);
+  expect(doctor.stdout).toContain('3 problems. Run "latchkey problems".');
+  expect(doctor.stdout).not.toContain('no problems found');
+
+  const [{ command = '' } = {}] = JSON.parse((await runCli(endpoints, ['problems', '--json'])).stdout).problems;
+  expect(command).toBe(`latchkey config undo billing --revision ${revision}`);
+  expect((await runCli(endpoints, command.split(' ').slice(1))).code).toBe(0);
+  await expect.poll(async () => namesOf(await listOf(cluster.url('n2')))).not.toContain('setting billing');
+});
+
+it('blames the layer with the bad value, and offers a rollback after several changes', async () => {
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  const client = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 120_000 });
+  onTestFinished(() => client.close());
+  await client.config('shared').set('limit', 5);
+  (await client.layers(['shared', 'shop']).live('', { apply, reveal: true })).on('error', () => undefined);
+  await client.config('shared').set('limit', -1);
+  await client.config('shop').set('colour', 'red');
+  await client.config('shared').set('region', 'eu');
+  const command = expect.stringMatching(/^latchkey config rollback shared --to \d+ --dry-run$/);
+  await expect.poll(() => listOf(cluster.url('n1'))).toMatchObject({ problems: [{ name: 'shared', command }] });
+  const offered = (await listOf(cluster.url('n1'))).problems[0]?.command ?? '';
+  expect((await runCli(cluster.endpoints, offered.split(' ').slice(1, -1))).code).toBe(0);
+  await expect.poll(() => listOf(cluster.url('n1'))).toMatchObject({ problems: [], complete: true });
+});
+
+it('gives neither name nor cause to a token that may not read it, and a secret to none', async () => {
+  await using cluster = await SecuredCluster.start({
+    size: 1,
+    settings: { LATCHKEY_ENCRYPTION_KEYS: `k:${btoa('k'.repeat(32))}` },
+  });
+  const client = await billing([cluster.url], cluster.adminToken);
+  await client.config('billing').set('limit', 'hunter2', { secret: true });
+  const seenBy = async (identity: string, grants?: readonly Grant[]): Promise<string> => {
+    const headers = bearer((await cluster.issue(identity, grants)).token);
+    const read = async (path: string): Promise<string> => (await fetch(cluster.url + path, { headers })).text();
+    await expect.poll(() => read('/metrics')).toContain('latchkey_problems{kind="setting"} 1');
+    return (await read('/v1/problems')) + (await read('/metrics'));
+  };
+  const stranger = await seenBy('stranger', []);
+  expect(stranger).not.toContain('billing');
+  expect(stranger).toContain('"hiddenCount":1');
+  expect(stranger).toContain('latchkey_problem{kind="setting"} 1');
+  const reader = await seenBy('reader', [{ permission: 'read', resource: 'config', name: 'billing' }]);
+  expect(reader).toContain('latchkey_problem{kind="setting",problem_name="billing"} 1');
+  expect(reader + (await seenBy('root'))).not.toContain('hunter2');
+  expect((await run(['problems'], { LATCHKEY_ENDPOINTS: cluster.url })).code).toBe(8);
+});
+
+it('says that the list is incomplete without a leader, and does not exit with 0', async () => {
+  await using cluster = await ServerCluster.start({ size: 2, storage: 'memory' });
+  await cluster.kill('n2');
+  await expect.poll(() => listOf(cluster.url('n1'))).toMatchObject({ problems: [], complete: false });
+  const ended = await runCli([cluster.url('n1')], ['problems']);
+  expect(ended).toMatchObject({ code: 3, stdout: expect.stringContaining('The list is incomplete') });
+  expect(await countsOf(cluster.url('n1'))).toEqual({ lock: 0, setting: 0, job: 0, partitions: 0 });
+});
+
+it('warns a terminal of a rejected write, and leaves a pipe alone', { tags: ['linux', 'script'] }, async () => {
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  const { endpoints } = cluster;
+  await billing(endpoints);
+  const shell = (command: string, pty: boolean): Promise<object> => startShell(command, { pty, endpoints }).ended;
+  const quiet = { code: 0, output: expect.not.stringContaining('reject') };
+  const warned = { code: 0, output: expect.stringMatching(/reject it.*must not be negative.*config undo billing/s) };
+  expect(await shell(`${LATCHKEY} config set billing/limit 7`, true)).toEqual(quiet);
+  expect(await shell(`${LATCHKEY} config set billing/limit -- -1`, false)).toEqual(quiet);
+  // A stall can outlast the moment for which the command waits.
+  let limit = -1;
+  await expect.poll(() => shell(`${LATCHKEY} config set billing/limit -- ${--limit}`, true)).toEqual(warned);
+  const importing = (): string => `echo '{"limit":${--limit}}' | ${LATCHKEY} config import billing - --format json`;
+  await expect.poll(() => shell(importing(), true)).toEqual(warned);
+});
