@@ -58,8 +58,8 @@ it("shows groups, their failing partitions and cron jobs, and groups a group's l
   await ui.expectRows('Cron jobs', [/^invoices /]);
 
   await ui.goTo('Cluster');
-  await ui.shows('3 cron jobs need attention');
-  await ui.shows('1 partition group needs attention');
+  await ui.shows('4 problems');
+  await ui.shows('latchkey partitions feeds');
   await ui.expectAccessible();
   await ui.expectFitsNarrowWindow();
 

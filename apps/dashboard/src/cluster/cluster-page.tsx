@@ -7,7 +7,7 @@ import { Loaded } from '../components/loaded.js';
 import { Panel } from '../components/panel.js';
 import { Notice, Tag } from '../components/tones.js';
 import { formatBytes, formatCount, formatDuration } from '../format.js';
-import { AttentionNotices } from '../jobs/attention-notice.js';
+import { ProblemsPanel } from '../problems/problems-panel.js';
 import { MAX_HEALTHY_LAG_ENTRIES } from '../shell/freshness.js';
 import { Chart, type Series } from './chart.js';
 import { Processes, TakeoverNotice } from './processes.js';
@@ -34,7 +34,7 @@ export function ClusterPage(): ReactNode {
   );
   return (
     <>
-      <AttentionNotices />
+      <ProblemsPanel />
       {cluster.data && status && <Summary members={cluster.data.members} status={status} />}
       <div className="charts">
         <Panel title="Throughput" actions={source}>

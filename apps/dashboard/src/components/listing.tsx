@@ -14,15 +14,16 @@ type ListingProps<Item> = {
   readonly search: string;
   readonly folder?: string;
   readonly grouped?: true | undefined;
+  readonly problemsFirst?: true | undefined;
   readonly empty: ReactNode;
   readonly children: (items: readonly Item[]) => ReactNode;
 };
 
 /** One live page of a listing under `/v1/browse`. */
-export function Listing<Item>({ path, search, folder, grouped, empty, children }: ListingProps<Item>): ReactNode {
+export function Listing<Item>({ path, search, empty, children, ...more }: ListingProps<Item>): ReactNode {
   const [position, setPosition] = useState({ search, offset: 0 });
   const offset = position.search === search ? position.offset : 0;
-  const query = useLive<BrowsePage<Item>>(`browse/${path}`, { search, folder, grouped, offset, limit: PAGE_SIZE });
+  const query = useLive<BrowsePage<Item>>(`browse/${path}`, { ...more, search, offset, limit: PAGE_SIZE });
   const hasShrunk = offset > 0 && offset >= (query.data?.total ?? Infinity);
   if (hasShrunk || position.search !== search) setPosition({ search, offset: 0 });
   const nothing = search === '' ? empty : <Empty title="No matches" />;

@@ -3,6 +3,7 @@ import { useState, type ReactNode } from 'react';
 import { Tag } from '../components/tones.js';
 import { SettingView } from '../config/setting-view.js';
 import { formatCount } from '../format.js';
+import { ProblemNotice } from '../problems/problems-panel.js';
 import { instanceCountOf, isRunning, useReaders, useRollouts } from '../rollouts/rollouts-api.js';
 import { hrefOf, navigate, useRoute } from '../shell/route.js';
 import { CompareTab } from './compare-tab.js';
@@ -65,6 +66,7 @@ export function NamespaceView({ namespace, openKey }: Props): ReactNode {
         </Title>
         {!workspace.canWrite && <Tag tone="plain">{workspace.canEdit ? 'plan only' : 'read only'}</Tag>}
       </Group>
+      <ProblemNotice kind="setting" name={namespace} />
       <Tabs value={tab.id} onChange={open}>
         <Tabs.List mb="md">
           {TABS.map(({ id, title }) => (

@@ -9,6 +9,7 @@ import { Loaded } from '../components/loaded.js';
 import { NameLink } from '../components/name-link.js';
 import { Panel } from '../components/panel.js';
 import { formatCount, formatDuration } from '../format.js';
+import { ProblemNotice } from '../problems/problems-panel.js';
 import { FreshnessNotice } from '../shell/freshness.js';
 import { navigate } from '../shell/route.js';
 import { Owner } from './owner.js';
@@ -30,6 +31,7 @@ export function QueueDrawer({ space, name }: { readonly space: WireQueueSpace; r
     >
       <Stack>
         <FreshnessNotice />
+        {space === 'locks' && <ProblemNotice kind="lock" name={name} />}
         <Loaded query={query}>
           {(queue) => (
             <>

@@ -9,15 +9,21 @@ import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
 import { Tag } from '../components/tones.js';
 import { counted, formatCount, formatDuration } from '../format.js';
+import { useProblemsOf } from '../problems/use-problems.js';
 import { hrefOf, useRoute } from '../shell/route.js';
 import { Owner } from './owner.js';
 import { Counting, QueueDrawer } from './queue-drawer.js';
 import { WORDING } from './wording.js';
 
+const PARTITIONS = 'partitions/';
+
 export function QueuesPage({ space }: { readonly space: WireQueueSpace }): ReactNode {
   const [search, setSearch] = useState('');
   const { name: selected } = useRoute();
   const words = WORDING[space];
+  const stuck = useProblemsOf('lock');
+  // The members of a group queue for its locks in order to take over.
+  const isStandby = (name: string): boolean => space === 'locks' && name.startsWith(PARTITIONS);
   const empty =
     useAuth().data?.admin === false ? (
       <Empty title={`No ${space} that your roles can read`} />
@@ -32,6 +38,7 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
         path={space}
         search={search}
         grouped={(space === 'locks' && search === '') || undefined}
+        problemsFirst={space === 'locks' || undefined}
         empty={empty}
       >
         {(queues) => (
@@ -41,15 +48,8 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
               rows={queues}
               keyOf={({ name }) => name}
               columns={{
-                Name: ({ name, partitionCount }) => (
-                  <>
-                    <NameLink page={space} name={name} />
-                    {partitionCount !== undefined && (
-                      <Anchor display="block" size="xs" href={hrefOf('jobs', name.slice('partitions/'.length))}>
-                        and {counted(partitionCount, 'partition')}
-                      </Anchor>
-                    )}
-                  </>
+                Name: (queue) => (
+                  <Name space={space} queue={queue} isStuck={space === 'locks' && stuck.has(queue.name)} />
                 ),
                 [words.holder]: ({ holders: [first], holderCount }: QueueSummary) =>
                   first && (
@@ -59,13 +59,14 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
                     </Group>
                   ),
                 [words.heldFor]: ({ holders: [first] }: QueueSummary) => first && formatDuration(first.elapsedMs),
-                Queue: ({ waiterCount, partitionCount }) =>
-                  waiterCount === 0 ? null : (
-                    <Tag tone={space === 'locks' && partitionCount === undefined ? 'warn' : 'plain'}>
-                      {formatCount(waiterCount)} waiting
+                Queue: ({ name, waiterCount }) =>
+                  waiterCount > 0 && (
+                    <Tag tone={space === 'locks' && !isStandby(name) ? 'warn' : 'plain'}>
+                      {formatCount(waiterCount)} {isStandby(name) ? 'on standby' : 'waiting'}
                     </Tag>
                   ),
-                'Longest wait': ({ waiters: [first] }) => first && formatDuration(first.elapsedMs),
+                'Longest wait': ({ name, waiters: [first] }) =>
+                  first && !isStandby(name) && formatDuration(first.elapsedMs),
                 'Fencing token': ({ holders: [first] }) => first?.fencingToken,
               }}
             />
@@ -80,5 +81,20 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
       )}
       {selected !== '' && <QueueDrawer key={selected} space={space} name={selected} />}
     </Panel>
+  );
+}
+
+type NameProps = { readonly space: WireQueueSpace; readonly queue: QueueSummary; readonly isStuck: boolean };
+
+function Name({ space, queue: { name, partitionCount }, isStuck }: NameProps): ReactNode {
+  return (
+    <>
+      <NameLink page={space} name={name} /> {isStuck && <Tag tone="bad">stuck</Tag>}
+      {partitionCount !== undefined && (
+        <Anchor display="block" size="xs" href={hrefOf('jobs', name.slice(PARTITIONS.length))}>
+          and {counted(partitionCount, 'partition')}
+        </Anchor>
+      )}
+    </>
   );
 }
