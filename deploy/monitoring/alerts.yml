@@ -232,6 +232,29 @@ groups:
           summary: '{{ $labels.instance }} has lost a file with a key or secret'
           description: Run "latchkey doctor" to see which, and put it back before the node stops.
 
+      # A node without a leader may still have a problem that has ended.
+      - alert: LatchkeyLockStuck
+        expr: >-
+          max by (job, problem_name) (
+            latchkey_problem{kind="lock"} and on (job, instance) latchkey_has_leader == 1
+          ) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ or $labels.problem_name "A lock" }} is not released, and callers wait for it'
+          description: Run "latchkey problems" for its holder. If the hold is long on purpose, add it to LATCHKEY_LONG_HOLDS.
+
+      - alert: LatchkeySettingsNotApplied
+        expr: >-
+          max by (job, problem_name) (
+            latchkey_problem{kind="setting"} and on (job, instance) latchkey_has_leader == 1
+          ) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Running instances do not use the stored settings of {{ or $labels.problem_name "a namespace" }}'
+          description: New instances may fail to start. Run "latchkey problems" for the cause.
+
       # The next two rules follow the node that has the newest state. They take the median of two minutes, so that
       # neither a lost scrape nor a moment between two kinds of trouble resets `for`, and a deploy's blips do not add up.
       - alert: LatchkeyJobNeedsAttention

@@ -380,3 +380,35 @@ tests:
             exp_annotations:
               summary: n1 has lost a file with a key or secret
               description: Run "latchkey doctor" to see which, and put it back before the node stops.
+
+  - name: problems of locks and settings, which a node without a leader still has after their end
+    interval: 1m
+    input_series:
+      - { series: 'latchkey_has_leader{job="latchkey",instance="n1"}', values: 1x30 }
+      - { series: 'latchkey_has_leader{job="latchkey",instance="n2"}', values: 1x11 0x18 }
+      - { series: 'latchkey_problem{job="latchkey",instance="n1",kind="lock"}', values: 0x30 }
+      - {
+          series: 'latchkey_problem{job="latchkey",instance="n1",kind="lock",problem_name="accounts/7"}',
+          values: _x5 1x9 stale,
+        }
+      - { series: 'latchkey_problem{job="latchkey",instance="n1",kind="setting"}', values: 0x4 1x9 0x15 }
+      - { series: 'latchkey_problem{job="latchkey",instance="n2",kind="setting"}', values: 0x4 1x25 }
+    alert_rule_test:
+      - { alertname: LatchkeyLockStuck, eval_time: 6m, exp_alerts: [] }
+      - alertname: LatchkeyLockStuck
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: latchkey, problem_name: accounts/7 }
+            exp_annotations:
+              summary: accounts/7 is not released, and callers wait for it
+              description: Run "latchkey problems" for its holder. If the hold is long on purpose, add it to LATCHKEY_LONG_HOLDS.
+      - { alertname: LatchkeyLockStuck, eval_time: 20m, exp_alerts: [] }
+      - { alertname: LatchkeySettingsNotApplied, eval_time: 6m, exp_alerts: [] }
+      - alertname: LatchkeySettingsNotApplied
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: latchkey }
+            exp_annotations:
+              summary: Running instances do not use the stored settings of a namespace
+              description: New instances may fail to start. Run "latchkey problems" for the cause.
+      - { alertname: LatchkeySettingsNotApplied, eval_time: 20m, exp_alerts: [] }
