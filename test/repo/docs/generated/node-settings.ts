@@ -87,6 +87,9 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
     LATCHKEY_MAX_CLUSTER_VERSION: [
       'Holds the cluster version back, which keeps a [rollback](../operate/upgrading.md#roll-back) possible',
     ],
+    LATCHKEY_LONG_HOLDS: [
+      'Comma-separated prefixes of locks that are held for long on purpose, and so are no [problem](problems.md)',
+    ],
     LATCHKEY_LOG_LEVEL: ['Overall or per component: `info,raft=debug`'],
   },
   Limits: {
