@@ -162,8 +162,7 @@ function clientOptions(
     reconnection: false,
     // Own timer: it covers the whole handshake, not only the websocket's.
     timeout: limits.handshakeTimeoutMs + 2 * MAX_ATTEMPT_MS,
-    // Socket.IO's type knows only an object here; false is what `ws` takes for "never".
-    perMessageDeflate: false as unknown as { threshold: number },
+    perMessageDeflate: false,
   };
 }
 

@@ -51,7 +51,7 @@ const CODE = [
 it('has one main.ts for Nest, in every page and example', () => {
   const mains = CODE.filter(
     (code) =>
-      code.text.includes('NestFactory.create(') || /\bmain\.ts\b/.test('info' in code ? `${code.info}` : code.path),
+      code.text.includes('NestFactory.create(') || /\bmain\.ts\b/.test('info' in code ? String(code.info) : code.path),
   );
   expect(mains.map(({ path }) => path)).toEqual(
     expect.arrayContaining(['docs/guide/nest/setup.md', 'examples/commonjs-nest/src/main.ts']),

@@ -1,4 +1,5 @@
 import type { GatewayMetadata } from '@nestjs/websockets';
+import type { ServerOptions } from 'socket.io';
 import { BODY_BYTES_PER_SECOND, MAX_REQUEST_MS } from '../http/limits/incomplete-requests.js';
 import { MAX_BODY_BYTES } from '../http/request-body.js';
 import { CheckingDecoder } from './checking-decoder.js';
@@ -8,7 +9,7 @@ import { JsonEncoder } from './json-encoder.js';
 export const MAX_POLLED_CHUNKS = 10_000;
 
 /** The options of the one server that the JSON gateways share. */
-export const SERVER_OPTIONS: GatewayMetadata = {
+export const SERVER_OPTIONS: GatewayMetadata & Pick<ServerOptions, 'maxBufferedChunks' | 'httpRequestBodyTimeout'> = {
   path: '/socket.io',
   parser: { Encoder: JsonEncoder, Decoder: CheckingDecoder },
   serveClient: false,

@@ -8,7 +8,6 @@ import {
   partsOf,
   pauseInput,
   postponePingTimeout,
-  type WebSocket,
 } from '../engine-io-internals.js';
 import { limitArrival } from '../http/limits/incomplete-requests.js';
 import { Inbox } from '../sdk-wire/inbox.js';
