@@ -4,6 +4,7 @@ import { compareCommand } from './comparison/compare-command.js';
 import { systemCommand } from './comparison/system-command.js';
 import { instructionsCommand } from './instructions/instructions-command.js';
 import { publishCommand } from './publish/publish-command.js';
+import { scrapeCommand } from './scrape/scrape-command.js';
 import { startCommand } from './start/start-command.js';
 
 const HINT = 'Run rounds, sustained, soak and limits with `npm run test:faults -- <name>`.';
@@ -15,6 +16,7 @@ await new Command('bench')
   .addCommand(publishCommand())
   .addCommand(buildsCommand())
   .addCommand(startCommand())
+  .addCommand(scrapeCommand())
   .addCommand(instructionsCommand())
   .addCommand(systemCommand(), { hidden: true })
   .parseAsync();
