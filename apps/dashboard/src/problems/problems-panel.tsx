@@ -16,7 +16,7 @@ type Remedy = { readonly page: string; readonly options?: Readonly<Record<string
 
 const REMEDIES: Readonly<Record<ProblemKind, Remedy>> = {
   lock: { page: 'locks', label: 'Release it' },
-  setting: { page: 'config', options: { tab: 'instances' }, label: 'See the instances and changes' },
+  setting: { page: 'config', options: { tab: 'instances' }, label: 'Open the namespace' },
   job: { page: 'jobs', options: { kind: 'cron' }, label: 'Open its history and controls' },
   partitions: { page: 'jobs', label: 'Open the group' },
 };
@@ -49,7 +49,7 @@ function Entry({ problem }: { readonly problem: Problem }): ReactNode {
   const { kind, name, cause } = problem;
   const { page, options = {}, label } = REMEDIES[kind];
   return (
-    <Stack gap={4} className="wrap">
+    <Stack gap={4} mb="xs" className="wrap">
       <Group gap="xs">
         <Tag tone="bad">{kind}</Tag>
         <NameLink page={page} name={name} options={options} />
