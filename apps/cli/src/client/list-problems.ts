@@ -23,10 +23,11 @@ export async function listProblems(options: HttpOptions): Promise<ProblemList> {
     } catch (error) {
       failure = error;
     }
-    const isOld = failure instanceof ServiceError && failure.code === 'NOT_FOUND';
+    const code = failure instanceof ServiceError ? failure.code : null;
+    const isOld = code === 'NOT_FOUND';
     if ((failure === null || isOld) && asked.size < new Set(options.endpoints).size) continue;
     if (best !== null) return best;
-    if (!isOld && askedCount === 0) throw failure;
+    if (!isOld && (askedCount === 0 || code !== 'UNAVAILABLE')) throw failure;
     const message = 'listing problems needs a node of Latchkey 1.0; the endpoints that responded are older';
     throw new ServiceError(errorBody('UPGRADE_REQUIRED', message));
   }

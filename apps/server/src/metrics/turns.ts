@@ -1,12 +1,14 @@
 import { eventLoopScheduler, oneStep, type Steps } from '@latchkey/scheduler';
 
 const STEP_MS = 2;
+/** A call crosses several turns, and waits for a step in each. */
+const SHORT_STEP_MS = 0.5;
 
 /** One step in a turn of the event loop. The scheduler's own shares would add up to a longer stall. */
-export const inLaterTurn = <Result>(work: (hasTime: () => boolean) => Result): Promise<Result> =>
+export const inLaterTurn = <Result>(work: (hasTime: () => boolean) => Result, stepMs = STEP_MS): Promise<Result> =>
   eventLoopScheduler.later(
     oneStep(() => {
-      const endMs = performance.now() + STEP_MS;
+      const endMs = performance.now() + stepMs;
       return work(() => performance.now() < endMs);
     }),
   );
@@ -19,7 +21,7 @@ export async function inTurns<Result>(steps: Steps<Result>): Promise<Result> {
         const next = steps.next();
         if (next.done === true || !hasTime()) return next;
       }
-    });
+    }, SHORT_STEP_MS);
     if (step.done === true) return step.value;
   }
 }

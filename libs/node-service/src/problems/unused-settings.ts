@@ -1,7 +1,14 @@
 import { PROBLEM_AFTER_MS } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
-import type { Steps } from '@latchkey/scheduler';
-import { mayStillRead, prefixRange, type LeaseId, type Reader, type StateReader } from '@latchkey/state-machine';
+import { eachInSteps, type Steps } from '@latchkey/scheduler';
+import {
+  mayStillRead,
+  prefixRange,
+  type Key,
+  type LeaseId,
+  type Reader,
+  type StateReader,
+} from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import { instanceOf } from '../instances/wire-instance.js';
 import { keysOfView, lastWriteTo } from '../rollouts/reader-status.js';
@@ -29,6 +36,7 @@ type Writes = {
   firstAtMs: number;
   lastRevision: number;
 };
+type ChangedKeys = ReadonlyMap<string, ReadonlySet<Key>>;
 type Case = { readonly reader: Reader; readonly writes: Writes };
 
 export const isRejecting = ({ revision, rejectedRevision }: Reader): boolean => rejectedRevision > revision;
@@ -39,14 +47,15 @@ export function* casesOf(parts: SettingParts, prefix: string): Steps<readonly Ca
   const nowMs = clock.wallTimeMs();
   const cases: Case[] = [];
   for (const view of state.readers.byView(prefix)) {
-    // A fleet has accepted few different revisions.
+    // Revision 0 is an instance that is still starting, which may take long in a healthy deploy.
+    const readers = [...view.values()].filter((each) => each.revision > 0 || isRejecting(each));
+    if (readers.length === 0) continue;
+    const changed = yield* changedKeys(state, readers);
     const byRevision = new Map<number, readonly Writes[]>();
-    for (const reader of view.values()) {
+    for (const reader of readers) {
       yield 1;
-      // Revision 0 is an instance that is still starting, which may take long in a healthy deploy.
-      if (reader.revision === 0 && !isRejecting(reader)) continue;
       let layers = byRevision.get(reader.revision);
-      if (layers === undefined) byRevision.set(reader.revision, (layers = yield* writesSince(state, reader)));
+      if (layers === undefined) byRevision.set(reader.revision, (layers = yield* writesSince(state, reader, changed)));
       const writes = isRejecting(reader) ? blamed(reader, layers) : layers.find((each) => each.prefix === prefix);
       if (writes?.prefix !== prefix) continue;
       // An instance that returns after an outage reports its old revision, and then catches up.
@@ -64,14 +73,28 @@ function blamed({ revision }: Reader, layers: readonly Writes[]): Writes {
   return layers.reduce((best, each) => (order(each) <= order(best) ? each : best));
 }
 
-function* writesSince(state: StateReader, reader: Reader): Steps<readonly Writes[]> {
+/** By layer, the keys that some of these readers of one view have not accepted. Usually none, so a fleet costs one pass. */
+function* changedKeys(state: StateReader, readers: readonly Reader[]): Steps<ChangedKeys> {
+  const oldest = readers.reduce((least, each) => (each.revision < least.revision ? each : least));
+  const changed = new Map<string, Set<Key>>();
+  for (const prefix of oldest.prefixes) {
+    const keys = new Set<Key>();
+    yield* eachInSteps(keysOfView(state, prefix, oldest), (key) => {
+      if (lastWriteTo(state, key) > oldest.revision) keys.add(key);
+    });
+    changed.set(prefix, keys);
+  }
+  return changed;
+}
+
+function* writesSince(state: StateReader, reader: Reader, changed: ChangedKeys): Steps<readonly Writes[]> {
   const layers: Writes[] = [];
-  for (const prefix of reader.prefixes) {
+  for (const [prefix, keys] of changed) {
     const writes: Writes = { prefix, keys: new Set(), firstRevision: Infinity, firstAtMs: Infinity, lastRevision: 0 };
-    for (const key of keysOfView(state, prefix, reader)) {
+    for (const key of keys) {
       yield 1;
       const last = lastWriteTo(state, key);
-      if (last <= reader.revision || writes.keys.has(key)) continue;
+      if (last <= reader.revision) continue;
       const kept = state.configHistory.versions(key);
       // The history of a busy setting may not reach back far enough.
       const isCut = (kept[0]?.modRevision ?? Infinity) > reader.revision && kept[0]?.isFirst !== true;
@@ -84,7 +107,6 @@ function* writesSince(state: StateReader, reader: Reader): Steps<readonly Writes
       yield versions.length;
     }
     layers.push(writes);
-    yield;
   }
   return layers;
 }

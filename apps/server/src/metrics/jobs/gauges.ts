@@ -104,8 +104,16 @@ export function summaryOf<Status extends JobStatus | GroupStatus>(
 
 function causesOf(status: JobStatus | GroupStatus): readonly string[] {
   const all =
-    'partitions' in status ? [...status.problems, ...faultsOf(status)] : status.problems.map(({ message }) => message);
+    'partitions' in status
+      ? [...status.problems, ...faultsOf(status)]
+      : status.problems.map(({ message }) => withoutName(message, status.name));
   return all.length > MAX_CAUSES ? [...all.slice(0, MAX_CAUSES), `and ${all.length - MAX_CAUSES} more`] : all;
+}
+
+/** The list shows the name beside the cause. */
+function withoutName(message: string, name: string): string {
+  if (message.startsWith(`${name}: `)) return message.slice(name.length + 2);
+  return message.startsWith(`${name} `) ? `it${message.slice(name.length)}` : message;
 }
 
 function faultsOf({ partitions, members }: GroupStatus): readonly string[] {
