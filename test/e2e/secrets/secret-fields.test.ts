@@ -194,10 +194,12 @@ it('a strict import notes that a schema keeps a map whole', async () => {
   await config.setSchema('db', { type: 'object' });
   const options = { format: 'json', strict: true, dryRun: true } as const;
   const noted = { warnings: [], notes: [{ code: 'STORED_WHOLE', keys: ['db'] }] };
-  expect(await config.import(FILE, options)).toMatchObject(noted);
+  // The value of FILE is a secret in the namespaces of other tests, which would add a note.
+  const content = JSON.stringify({ db: { host: 'whole' } });
+  expect(await config.import(content, options)).toMatchObject(noted);
   const { body } = await callNode(cluster.url('n1'), 'POST', `/v1/config/${namespace}/-/import`, {
     ...options,
-    content: FILE,
+    content,
   });
   expect(body).toMatchObject(noted);
   const [args, line] = [

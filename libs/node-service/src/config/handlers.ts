@@ -22,6 +22,7 @@ import { changeCommandOf, settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { exportFile, importFile } from './import-export.js';
 import { applyWrites } from './planner/apply-writes.js';
+import { noteAbout } from './planner/warning-text.js';
 import { applyPlan } from './planner/planned-change.js';
 import { rollBackKey } from './roll-back-key.js';
 import { withinNamespace } from './schema-checker.js';
@@ -228,13 +229,11 @@ async function rollBackAll(
   call: RunCall,
 ): Promise<ResultOf<'configRollback'>> {
   const target = await snapshotAt(parts, request, request.toRevision);
-  return applyPlan(parts, {
-    request,
-    call,
-    isExact: true,
-    targetOf: () => target,
-    names: (key) => key.startsWith(request.prefix ?? ''),
-  });
+  const { namespace, prefix = '' } = request;
+  const names = (key: string): boolean => key.startsWith(prefix);
+  const result = await applyPlan(parts, { request, call, isExact: true, targetOf: () => target, names });
+  if (target.size + result.changes.length > 0) return result;
+  return { ...result, notes: [...(result.notes ?? []), ...noteAbout('NOTHING_TO_RESTORE', [prefix || namespace])] };
 }
 
 async function listSchemas(

@@ -5,7 +5,7 @@ import {
   type RequestOf,
   type ResultOf,
 } from '@latchkey/contracts';
-import { schedulerOf } from '@latchkey/scheduler';
+import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   BEHAVIOURS,
   isSecretValue,
@@ -20,10 +20,12 @@ import { errorOfRefused, usedBefore } from '../wire/recalled-outcome.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import { untilUndisturbed, type ConfigParts } from './config-parts.js';
+import { noteAbout } from './planner/warning-text.js';
 import { submit } from './planner/submit.js';
 import { isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
+import { keysWithHistory } from '../kv/pages.js';
 import type { RunCall } from '../requests/handler.js';
 import { SecretKeys } from '../secrets/secret-fields.js';
 
@@ -61,6 +63,11 @@ export async function rollBackKey(
   const value = target.get(request.key) ?? null;
   if (value === null && mustExist)
     throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${targetRevision}`);
+  // A repeated request finds the key deleted by its first attempt.
+  const isUnknown =
+    target.size + current.size === 0 && !heldVersions(reader, key).some((each) => each.revision > targetRevision);
+  if (isUnknown) await schedulerOf(parts.clock).share(refuseSection(reader, request));
+  const notes = noteAbout('NOTHING_TO_RESTORE', isUnknown ? [request.key] : []);
   const write = {
     ...fields,
     value,
@@ -96,11 +103,28 @@ export async function rollBackKey(
       call,
       settings,
       changes,
+      notes,
       command: submitted,
       store,
       names: (name) => name === request.key,
     }),
   );
+}
+
+/** Refuses a name that has only keys below it, if those have changed: they would not be as they were. @throws WireError */
+function* refuseSection(
+  reader: StateReader,
+  { namespace, key, toRevision: revision }: RequestOf<'configRollback'> & { readonly key: string },
+): Steps {
+  const prefix = key.replace(/\/?$/, '/');
+  for (const below of keysWithHistory(reader, settingKey(namespace, prefix))) {
+    if ((reader.configHistory.versions(below).at(-1)?.modRevision ?? 0) > revision)
+      throw wireError(
+        'KEY_NOT_FOUND',
+        `${namespace}/${key} is a section, not a key, so nothing was restored; use ${namespace}/${prefix} with --prefix (rollbackAll with prefix)`,
+      );
+    yield;
+  }
 }
 
 /**

@@ -29,6 +29,8 @@ export type ConfigHistoryReader = {
   readonly keys: (prefix: string, limit: number, after?: string | null) => readonly Key[];
   /** The settings of a namespace that are secrets, also after an unfinished entry. The same list until they change. */
   readonly secretKeys: (namespacePrefix: string) => readonly Key[];
+  /** The first `limit` secrets of all namespaces, in no order. */
+  readonly allSecretKeys: (limit: number) => readonly Key[];
   readonly retentionOf: (key: string) => Retention;
   /** Changes up to this revision were made before the upgrade to cluster version 5, and may be missing. */
   readonly sinceRevision: number;
@@ -75,6 +77,11 @@ export class ConfigHistory {
       secretKeys: (namespacePrefix) => {
         const secrets = this.#secrets.get(namespacePrefix);
         return secrets === undefined ? NO_KEYS : (secrets.list ??= [...secrets.keys]);
+      },
+      allSecretKeys: (limit) => {
+        const all: Key[] = [];
+        for (const { keys } of this.#secrets.values()) for (const key of keys) if (all.push(key) >= limit) return all;
+        return all;
       },
       retentionOf: (key) => this.#frozen?.retentions.get(namespacePrefixOf(key)) ?? this.retentionOf(key),
       get sinceRevision() {

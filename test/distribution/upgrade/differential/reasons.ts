@@ -112,8 +112,36 @@ const SINCE_0_4: readonly Reason[] = [
   },
 ];
 
+/** Whether the newer stderr is the older one with more lines, each of which matches. */
+function addsToStderr({ path, older, newer }: Finding, line: RegExp): boolean {
+  const kept = String(newer)
+    .split('\n')
+    .filter((each) => !line.test(each));
+  return path.at(-1) === 'stderr' && kept.join('\n') === older;
+}
+
+const SINCE_0_9: readonly Reason[] = [
+  {
+    why: 'A command warns of a name without settings, and of secrets that become plain text',
+    matches: (finding) =>
+      addsToStderr(
+        finding,
+        /^warning: (no settings under|there is no setting|\S+ is a section|the export has secrets)/,
+      ),
+  },
+  {
+    why: 'The rollback of a changed section as a key fails, and writes nothing',
+    matches: (finding) =>
+      calls(finding, /rollback/) && says(finding, 'newer', /is a section, not a key/) && wroteNothing(finding, 'older'),
+  },
+];
+
 /** By the release that this build is compared with. A new release starts without any. */
-export const REASONS: Readonly<Record<string, readonly Reason[]>> = { '0.4.0': SINCE_0_4, '0.5.0': SINCE_0_5 };
+export const REASONS: Readonly<Record<string, readonly Reason[]>> = {
+  '0.4.0': [...SINCE_0_4, ...SINCE_0_9],
+  '0.5.0': [...SINCE_0_5, ...SINCE_0_9],
+  ...Object.fromEntries(['0.6.0', '0.7.0', '0.8.0', '0.9.0'].map((version) => [version, SINCE_0_9])),
+};
 
 /** A transaction and a put with `previous` give no notes, so their effect must show the same. */
 function keptSecret(finding: Finding, build: 'older' | 'newer'): boolean {

@@ -12,6 +12,7 @@ import { parseRevision } from '../arguments/revision.js';
 import { parseConfigPrefix } from './config-path.js';
 import { diffText } from './diff-text.js';
 import { revealOption } from './secret-flags.js';
+import { warnIfEmpty } from './unknown-names.js';
 
 type DiffFlags = RevealOptions & { readonly from?: number; readonly to?: number; readonly with?: string };
 type Pair = RevealOptions & { readonly namespace: string; readonly other: string; readonly prefix: string };
@@ -35,7 +36,11 @@ export function addDiffCommand(config: Command, output: Output): void {
       if (other !== undefined) return diffNamespaces(options, { namespace, other, prefix, reveal }, output);
       if (from === undefined) throw usageError('give --from <revision>, or --with <namespace>');
       const range = { prefix, reveal, fromRevision: from, ...(to === undefined ? {} : { toRevision: to }) };
-      const diff = await withClient(options, (latchkey) => latchkey.config(namespace).diff(range));
+      const diff = await withClient(options, async (latchkey) => {
+        const found = await latchkey.config(namespace).diff(range);
+        if (found.changes.length === 0) await warnIfEmpty(latchkey, namespace, prefix, output);
+        return found;
+      });
       if (options.json) output.json(diff);
       else output.line(diffText(diff, `revision ${from} to ${to ?? diff.revision}`));
     });

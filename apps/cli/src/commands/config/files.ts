@@ -12,9 +12,10 @@ import { instanceTimeoutOption, parseStages, splitDelivery, type DeliveryFlags }
 import { writtenDiff } from './diff-text.js';
 import { readInput, readJsonInput } from '../arguments/input-file.js';
 import { failureMarkdown } from './plan-text.js';
-import { revealOption } from './secret-flags.js';
+import { revealOption, warnOfRevealed } from './secret-flags.js';
 import type { PlanFormat } from './show-plan.js';
 import { addSync, planOfFolder, withFolderFlags, type FolderFlags } from './sync.js';
+import { warnIfEmpty } from './unknown-names.js';
 
 type ImportFlags = Omit<ConfigImportOptions, keyof DeliveryFlags> & DeliveryFlags;
 type Import = {
@@ -127,9 +128,13 @@ function addExport(config: Command, output: Output): void {
         command: Command,
       ) => {
         const { namespace, ...scope } = parseFileScope(path);
-        const text = await withClient(globalOptions(command), (latchkey) =>
-          latchkey.config(namespace).export({ ...flags, ...scope }),
-        );
+        const text = await withClient(globalOptions(command), async (latchkey) => {
+          const client = latchkey.config(namespace);
+          const exported = await client.export({ ...flags, ...scope });
+          await warnIfEmpty(latchkey, namespace, scope.prefix ?? '', output);
+          if (flags.reveal === true) await warnOfRevealed(client, scope.prefix, output);
+          return exported;
+        });
         output.line(text.replace(/\n$/, ''));
       },
     );

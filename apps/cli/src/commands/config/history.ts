@@ -15,6 +15,7 @@ import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
 import { remarkLines } from './plan-text.js';
 import { addUndoCommand } from './undo.js';
+import { explainEmptyPurge, warnIfEmpty } from './unknown-names.js';
 import { revealOption } from './secret-flags.js';
 
 type RollbackFlags = ConfigChangeOptions & DeliveryFlags & { readonly to: number; readonly prefix?: true };
@@ -69,7 +70,7 @@ function addRollback(parent: Command, output: Output): void {
   const rollback = parent
     .command('rollback')
     .description('Restores a key or a whole namespace to an earlier revision, as one new revision.')
-    .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
+    .argument('<key>', 'a key (payments/limits/max), a namespace (payments), or with --prefix a section')
     .requiredOption('--to <revision>', 'a revision from "config history"', parseRevision)
     .option('--prefix', 'restore every key that starts with <key>');
   withChangeFlags(rollback).action(
@@ -106,9 +107,12 @@ function addPurge(config: Command, output: Output): void {
     .action(async (path: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = path.includes('/') ? parseConfigKey(path) : { namespace: path, key: undefined };
-      const result = await withClient(options, (latchkey) => {
+      const result = await withClient(options, async (latchkey) => {
         const config = latchkey.config(namespace);
-        return key === undefined ? config.purgeHistory() : config.purgeHistory(key);
+        const cut = await (key === undefined ? config.purgeHistory() : config.purgeHistory(key));
+        if (cut.purged === 0 && key === undefined) await warnIfEmpty(latchkey, namespace, '', output);
+        else if (cut.purged === 0 && key !== undefined) await explainEmptyPurge(latchkey, namespace, key, output);
+        return cut;
       });
       if (options.json) return output.json(result);
       output.line(`versions of ${path} purged: ${result.purged}`);
@@ -126,9 +130,11 @@ function addRetention(config: Command, output: Output): void {
     .action(async (namespace: string, count: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
       if (!/^\d+$/.test(count)) throw usageError(`"${count}" is not a number of versions`);
-      const result = await withClient(options, (latchkey) =>
-        latchkey.config(namespace).setRetention({ versions: Number(count) }),
-      );
+      const result = await withClient(options, async (latchkey) => {
+        const cut = await latchkey.config(namespace).setRetention({ versions: Number(count) });
+        await warnIfEmpty(latchkey, namespace, '', output);
+        return cut;
+      });
       if (options.json) output.json(result);
       else output.line(`${namespace} keeps ${count} versions of each key; purged: ${result.purged}`);
     });

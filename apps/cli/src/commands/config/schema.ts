@@ -3,6 +3,7 @@ import { usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions } from '../arguments/global-options.js';
+import { printable } from '../../output/printable.js';
 import { formatTable } from '../../output/table.js';
 import { parseConfigPrefix } from './config-path.js';
 import { readJsonInput } from '../arguments/input-file.js';
@@ -14,7 +15,18 @@ export function addSchemaCommands(config: Command, output: Output): void {
   const store = async (path: string, value: object | boolean | null, command: Command): Promise<void> => {
     const options = globalOptions(command);
     const { namespace, prefix } = parseConfigPrefix(path);
-    const result = await withClient(options, (latchkey) => latchkey.config(namespace).setSchema(prefix, value));
+    const result = await withClient(options, async (latchkey) => {
+      const client = latchkey.config(namespace);
+      const prefixes = value === null ? (await client.schemas()).map((each) => each.prefix) : [prefix];
+      const stored = await client.setSchema(prefix, value);
+      if (!prefixes.includes(prefix))
+        output.note(
+          printable(
+            `warning: ${path} had no schema of its own; "config schema list ${namespace}" shows the prefixes that do`,
+          ),
+        );
+      return stored;
+    });
     if (options.json) output.json({ prefix, ...result });
     else output.line(value === null ? `${path} has no schema now` : `values under ${path} must now match the schema`);
   };

@@ -10,6 +10,7 @@ import type { Write } from '../../config/planner/shadows.js';
 import { warningAbout } from '../../config/planner/warning-text.js';
 import { currentKeys, keysWithHistory } from '../../kv/pages.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { plainSecrets } from '../plain-secrets.js';
 import type { SecretParts } from '../secret-fields.js';
 import { SecretMask } from './secret-mask.js';
 
@@ -24,6 +25,10 @@ const isSecret = ({ value, secret }: Write): boolean => value !== null && (secre
 
 /** The copies that these writes make or leave in the history, and those of the secrets that they store. */
 export function* copiesAfterWrites(search: Search, writes: readonly Write[]): Steps<readonly ConfigNote[]> {
+  return [...(yield* namedCopies(search, writes)), ...(yield* plainSecrets(search, writes))];
+}
+
+function* namedCopies(search: Search, writes: readonly Write[]): Steps<readonly ConfigNote[]> {
   const { reader, namespace } = search;
   const prefix = settingKey(namespace);
   const secrets = new Map(writes.filter(isSecret).map(({ key, value, secret }) => [key, secret ? value : null]));
