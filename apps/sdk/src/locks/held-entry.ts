@@ -3,6 +3,7 @@ import { inBackground } from '../waiting/background.js';
 import type { Around } from '../diagnostics/events.js';
 import { LockNotHeldError, SessionLostError } from '../errors/latchkey-error.js';
 import type { KeptLease } from '../session/kept-lease.js';
+import type { HoldLimit } from './hold-limit.js';
 
 export type HeldEntryParts = {
   readonly space: WireQueueSpace;
@@ -39,6 +40,8 @@ export class HeldEntry {
   #loss: Error | null = null;
   #controller: AbortController | null = null;
   #released: Promise<void> | null = null;
+  /** Of the call that acquired it, and of those that have re-entered it. */
+  #limits: HoldLimit[] | null = null;
 
   constructor(readonly parts: HeldEntryParts) {
     this.fencingToken = parts.fencingToken;
@@ -56,7 +59,9 @@ export class HeldEntry {
   }
 
   get remainingMs(): number {
-    return this.#state === 'held' ? this.parts.lease.remainingMs : 0;
+    if (this.#state !== 'held') return 0;
+    const { remainingMs } = this.parts.lease;
+    return this.#limits?.reduce((least, limit) => Math.min(least, limit.remainingMs), remainingMs) ?? remainingMs;
   }
 
   /** @throws SessionLostError past the deadline, LockNotHeldError after release or when it was taken away */
@@ -83,14 +88,15 @@ export class HeldEntry {
 
   /** Releases the entry. A second call has the same result as the first. Releasing a lost entry is not an error. */
   release(): Promise<void> {
+    if (this.#released === null) this.#hearOfLoss();
     if (this.#released !== null) return this.#released;
-    this.#hearOfLoss();
     if (this.#state === 'lost') {
       this.parts.releasedAfterLoss(this);
       return (this.#released = Promise.resolve());
     }
     if (this.#state !== 'held') return Promise.resolve();
     this.#state = 'released';
+    this.#cancelLimits();
     this.#onEnded?.(null);
     this.#controller?.abort(this.#whyEnded());
     this.#released = this.parts.giveBack(this);
@@ -102,22 +108,44 @@ export class HeldEntry {
     if (!this.signal.aborted) this.#controller?.abort(reason);
   }
 
+  /** Ends the entry at the limit, unless that is cancelled before. */
+  limitTo(limit: HoldLimit): void {
+    if (this.#state !== 'held') return;
+    this.#limits = [...(this.#limits ?? []).filter(({ remainingMs }) => remainingMs !== Infinity), limit];
+    limit.whenReached(() => this.#hearOfLoss());
+  }
+
   lose(error: Error): void {
     if (this.#state !== 'held') return;
-    this.#state = 'lost';
-    this.#loss = error;
-    this.#onEnded?.(error);
-    inBackground(() => this.#controller?.abort(error));
+    this.#tellOfLoss(error);
     this.parts.lost(this);
   }
 
+  #tellOfLoss(error: Error): void {
+    this.#state = 'lost';
+    this.#loss = error;
+    this.#cancelLimits();
+    this.#onEnded?.(error);
+    inBackground(() => this.#controller?.abort(error));
+  }
+
+  #cancelLimits(): void {
+    if (this.#limits !== null) for (const limit of this.#limits) limit.cancel();
+  }
+
   /**
-   * Ends the entry now if its lease is lost. A lost lease ends its entries one by one, and a listener of the first may
-   * already query the next.
+   * Ends the entry now if its lease is lost or its limit is reached. A lost lease ends its entries one by one, and a
+   * listener of the first may already query the next.
    */
   #hearOfLoss(): void {
     const { lease } = this.parts;
     if (!lease.isLive && lease.loss !== null) this.lose(lease.loss);
+    const reached = this.#limits?.find(({ remainingMs }) => remainingMs === 0);
+    if (reached === undefined) return;
+    // The holder is told before the release is sent. As after a forced release, it need not wait for the cluster.
+    this.#tellOfLoss(reached.report([this.parts.name, ...(this.parts.kind?.otherNames ?? [])]));
+    this.#released = Promise.resolve();
+    this.parts.giveBack(this).catch(() => undefined);
   }
 
   #whyEnded(): Error {

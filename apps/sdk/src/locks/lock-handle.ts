@@ -1,7 +1,15 @@
 import type { LockHold, LockKindFields, WireLock } from '@latchkey/contracts';
 import { fromJsonBytes, toJsonBytes } from '../kv/text-codec.js';
 import { hasCode } from '../errors/latchkey-error.js';
-import { checked, CHECKED_LATER, DURATION, optionCheck, REQUIRED_FUNCTION, SIGNAL } from '../options/option-checks.js';
+import {
+  checked,
+  CHECKED_LATER,
+  DURATION,
+  optionCheck,
+  REQUIRED_FUNCTION,
+  SIGNAL,
+  type Rules,
+} from '../options/option-checks.js';
 import { warnOnce } from '../options/option-warnings.js';
 import { CONSISTENCY_RULES, consistencyField, type ConsistencyOptions } from '../requests/read-consistency.js';
 import type { RequestPort } from '../requests/request-port.js';
@@ -10,6 +18,7 @@ import { Lock } from './lock.js';
 import { enclosingEntries, runHolding } from './call-chain.js';
 import type { EntryRequest } from './entry-request.js';
 import type { HeldEntry } from './held-entry.js';
+import { checkMaxHold } from './hold-limit.js';
 import { acquireNested, covers } from './nested-acquire.js';
 
 export type AcquireOptions = {
@@ -19,7 +28,12 @@ export type AcquireOptions = {
   readonly signal?: AbortSignal;
   /** Any JSON; shown in listings and in the lock's history. */
   readonly owner?: unknown;
+  /** Ends the hold this long after its grant, even if its holder hangs: `signal` aborts, and the lock passes on. Default: no limit. */
+  readonly maxHoldMs?: number | undefined;
 };
+
+/** The options that go into a request. A timed lock has only these. */
+type WaitOptions = Omit<AcquireOptions, 'maxHoldMs'>;
 
 export type SemaphoreAcquireOptions = AcquireOptions & {
   /** How many permits to take. Default: 1. */
@@ -36,7 +50,8 @@ export type LockSpec = {
 
 export type LockContext = { readonly signal: AbortSignal; readonly fencingToken: number; readonly lock: Lock };
 
-const ACQUIRE = { waitMs: DURATION, signal: SIGNAL, owner: CHECKED_LATER };
+export const WAIT_RULES: Rules<WaitOptions> = { waitMs: DURATION, signal: SIGNAL, owner: CHECKED_LATER };
+const ACQUIRE = { ...WAIT_RULES, maxHoldMs: CHECKED_LATER };
 export const checkAcquire = optionCheck<AcquireOptions>('acquire', ACQUIRE);
 const checkWeighted = optionCheck<SemaphoreAcquireOptions>('acquire', { ...ACQUIRE, weight: CHECKED_LATER });
 const checkInspect = optionCheck<ConsistencyOptions>('inspect', CONSISTENCY_RULES);
@@ -56,16 +71,18 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
    * reason when it aborts
    */
   async acquire(options?: Options): Promise<Lock> {
-    const entry = this.#obtain(options);
-    return new Lock(this.name, entry instanceof Promise ? await entry : entry);
+    const maxHoldMs = this.#maxHoldOf(options);
+    const pending = this.#obtain(options);
+    return this.#lockOn(pending instanceof Promise ? await pending : pending, pending, maxHoldMs);
   }
 
   /** Acquires the lock if it is free now, and otherwise returns null. */
   async tryAcquire(options?: Omit<AcquireOptions, 'waitMs'> & Omit<Options, 'waitMs'>): Promise<Lock | null> {
+    const maxHoldMs = this.#maxHoldOf(options);
     const immediate = withoutWait(this.#check(options ?? {}));
     try {
-      const entry = this.#obtain(immediate);
-      return new Lock(this.name, entry instanceof Promise ? await entry : entry);
+      const pending = this.#obtain(immediate);
+      return this.#lockOn(pending instanceof Promise ? await pending : pending, pending, maxHoldMs);
     } catch (error) {
       if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) return null;
       throw error;
@@ -78,9 +95,10 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
    */
   async run<Result>(work: (context: LockContext) => Promise<Result> | Result, options?: Options): Promise<Result> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
+    const maxHoldMs = this.#maxHoldOf(options);
     const pending = this.#obtain(options);
     const entry = pending instanceof Promise ? await pending : pending;
-    const lock = new Lock(this.name, entry);
+    const lock = this.#lockOn(entry, pending, maxHoldMs);
     const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
     // A call that re-enters the lock stays in the context that it has.
     const around = pending === entry ? undefined : entry.around;
@@ -137,6 +155,19 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
     return this.#ask(request, chain);
   }
 
+  #maxHoldOf(options: Pick<AcquireOptions, 'maxHoldMs'> | undefined): number | undefined {
+    const given = options?.maxHoldMs;
+    return checkMaxHold('acquire', given === undefined ? this.spec.defaults?.maxHoldMs : given);
+  }
+
+  /** @param obtained what `#obtain` returned, which is the entry itself if the call has re-entered it */
+  #lockOn(entry: HeldEntry, obtained: HeldEntry | Promise<HeldEntry>, maxHoldMs: number | undefined): Lock {
+    if (maxHoldMs === undefined) return new Lock(this.name, entry);
+    const limit = this.queues.newLimit(maxHoldMs);
+    entry.limitTo(limit);
+    return new Lock(this.name, entry, obtained === entry ? limit : undefined);
+  }
+
   #ask(request: EntryRequest, chain: readonly HeldEntry[]): Promise<HeldEntry> {
     return chain.length === 0 || request.waitMs === 0
       ? this.queues.acquire(request)
@@ -167,9 +198,9 @@ export function withoutWait(given: AcquireOptions): AcquireOptions {
 /** The compiler demands that every option is passed on. */
 export function entryRequest(
   name: string,
-  options: AcquireOptions,
+  options: WaitOptions,
   kind: LockKindFields | undefined,
-): EntryRequest & Record<keyof AcquireOptions, unknown> {
+): EntryRequest & Record<keyof WaitOptions, unknown> {
   const { waitMs, signal, owner } = options;
   return { space: 'locks', name, waitMs, signal, owner: owner === undefined ? undefined : plainJson(owner), kind };
 }

@@ -1,13 +1,16 @@
 import { LockNotHeldError } from '../errors/latchkey-error.js';
 import type { HeldEntry } from './held-entry.js';
+import type { HoldLimit } from './hold-limit.js';
 
-/** A lock that is held, until `release()`, the end of `await using`, the loss of the session, or a forced release. */
+/** A lock that is held, until `release()`, the end of `await using`, the loss of the session, `maxHoldMs`, or a forced release. */
 export class Lock implements AsyncDisposable {
   #isReleased = false;
 
   constructor(
     readonly name: string,
     private readonly entry: HeldEntry,
+    /** The limit of a call that has re-entered the hold. It ends with that call. */
+    private readonly ownLimit?: HoldLimit,
   ) {
     entry.users += 1;
   }
@@ -32,7 +35,7 @@ export class Lock implements AsyncDisposable {
 
   /**
    * Checks the session's deadline locally, without a request.
-   * @throws SessionLostError if another caller may hold the lock; LockNotHeldError after a release or a forced release;
+   * @throws SessionLostError if another caller may hold the lock; LockNotHeldError after a release, a forced release or `maxHoldMs`;
    * ClientClosedError after `close()`
    */
   assertHeld(): void {
@@ -48,6 +51,7 @@ export class Lock implements AsyncDisposable {
   release(): Promise<void> {
     if (!this.#isReleased) this.entry.users -= 1;
     this.#isReleased = true;
+    this.ownLimit?.cancel();
     return this.entry.users === 0 ? this.entry.release() : Promise.resolve();
   }
 

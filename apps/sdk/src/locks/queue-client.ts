@@ -11,6 +11,7 @@ import type { WatchHub } from '../watch/watch-hub.js';
 import { LockWaits, type Wait } from './lock-waits.js';
 import type { StartedWork } from '../work/started-work.js';
 import { HeldEntry } from './held-entry.js';
+import { HoldLimit } from './hold-limit.js';
 import type { LocalMutexes, MutexGuard } from './local-mutexes.js';
 import { LocalWaitReports } from './local-wait-reports.js';
 import { EntryWatches } from './entry-watches.js';
@@ -97,6 +98,11 @@ export class QueueClient {
     const limitMs = Math.max(leastMs, waitMs + WAIT_ANSWER_GRACE_MS);
     // The node refuses a wait that is no number, and that response needs a deadline too.
     return this.nowMs() + (waitMs === 0 || Number.isNaN(limitMs) ? requestTimeoutMs : limitMs);
+  }
+
+  /** A limit that counts from now. */
+  newLimit(maxHoldMs: number): HoldLimit {
+    return new HoldLimit(maxHoldMs, this.parts);
   }
 
   /** An id that no other queue entry of this client has had. */
@@ -332,7 +338,8 @@ export class QueueClient {
 
   async #giveBack(entry: HeldEntry, guard: MutexGuard): Promise<void> {
     this.#held.delete(entry);
-    guard.state = 'asking';
+    // No caller awaits the release at a limit, so an attempt that follows it must wait instead.
+    guard.state = entry.isReleased ? 'asking' : 'leaving';
     const { lease } = entry.parts;
     // The lease was lost while the signal's listeners ran. Its requests are all settled, and a new one never would be.
     if (!lease.isLive) return guard.leave();

@@ -36,6 +36,7 @@ export const SCHEDULE = '0 3 * * *';
 const TIMED = { ttlMs: 60_000 };
 export const LOCK = { reentrant: true, lockDelayMs: 100, deadlockTimeoutMs: 1 };
 const ACQUIRE = { waitMs: 1, signal, owner: ANY_JSON };
+const HOLD = { ...ACQUIRE, maxHoldMs: 60_000 };
 const CONSISTENCY = { consistency: 'serializable' } as const;
 const READ = { ...CONSISTENCY, reveal: true };
 const WHO = { author: 'a', comment: 'b' };
@@ -142,9 +143,9 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     },
   ),
   LockHandle: subject((client) => client.semaphore(unique(), { permits: 2 }), {
-    acquire: { args: [{}], options: { ...ACQUIRE, weight: 1 } },
-    tryAcquire: { args: [{}], options: { signal, owner: ANY_JSON, weight: 1 } },
-    run: { args: [work, {}], options: { ...ACQUIRE, weight: 1 } },
+    acquire: { args: [{}], options: { ...HOLD, weight: 1 } },
+    tryAcquire: { args: [{}], options: { signal, owner: ANY_JSON, weight: 1, maxHoldMs: 60_000 } },
+    run: { args: [work, {}], options: { ...HOLD, weight: 1 } },
     inspect: { args: [{}], options: CONSISTENCY, enums },
   }),
   TimedLockHandle: subject((client) => client.timedLock(unique(), TIMED), {
@@ -157,8 +158,8 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     extend: { args: [{}], options: TIMED },
   }),
   ReadWriteLock: subject((client) => client.rwLock(unique()), {
-    read: { args: [{}], options: ACQUIRE },
-    write: { args: [{}], options: ACQUIRE },
+    read: { args: [{}], options: HOLD },
+    write: { args: [{}], options: HOLD },
   }),
   ElectionHandle: subject(
     (client) => client.election(unique()),

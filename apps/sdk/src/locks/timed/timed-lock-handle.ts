@@ -3,7 +3,7 @@ import { hasCode, InvalidArgumentError, LatchkeyError } from '../../errors/latch
 import { checked, CHECKED_LATER, optionCheck, REQUIRED_FUNCTION, REQUIRED_TEXT } from '../../options/option-checks.js';
 import { callFunction, enclosingEntries } from '../call-chain.js';
 import type { EntryRequest } from '../entry-request.js';
-import { checkAcquire, entryRequest, withoutWait, type AcquireOptions } from '../lock-handle.js';
+import { entryRequest, WAIT_RULES, withoutWait, type AcquireOptions } from '../lock-handle.js';
 import { acquireNested } from '../nested-acquire.js';
 import type { QueueClient } from '../queue-client.js';
 import type { HoldState } from './hold-state.js';
@@ -23,6 +23,8 @@ export type TimedLockContext = {
 
 type Client = { readonly queues: QueueClient; readonly timedHolds: TimedHolds };
 
+/** The TTL is its limit. */
+const checkAcquire = optionCheck<Omit<AcquireOptions, 'maxHoldMs'>>('acquire', WAIT_RULES);
 const checkTimedLock = optionCheck<TimedLockOptions>('timedLock', { ttlMs: CHECKED_LATER });
 
 /** An exclusive lock with a time limit: `latchkey.timedLock('cart/42', { ttlMs })`. Costs nothing until it is used. */
@@ -51,12 +53,12 @@ export class TimedLockHandle {
    * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node responds; LatchkeyError TOO_MANY or
    * UPGRADE_REQUIRED; the signal's reason when it aborts
    */
-  async acquire(options: AcquireOptions = {}): Promise<TimedHold> {
+  async acquire(options: Omit<AcquireOptions, 'maxHoldMs'> = {}): Promise<TimedHold> {
     return new TimedHold(this.name, await this.#obtain(options));
   }
 
   /** Acquires the lock if it is free now, and otherwise returns null. */
-  async tryAcquire(options: Omit<AcquireOptions, 'waitMs'> = {}): Promise<TimedHold | null> {
+  async tryAcquire(options: Omit<AcquireOptions, 'waitMs' | 'maxHoldMs'> = {}): Promise<TimedHold | null> {
     try {
       return await this.acquire(withoutWait(checkAcquire(options)));
     } catch (error) {
@@ -71,7 +73,7 @@ export class TimedLockHandle {
    */
   async run<Result>(
     work: (context: TimedLockContext) => Promise<Result> | Result,
-    options: AcquireOptions = {},
+    options: Omit<AcquireOptions, 'maxHoldMs'> = {},
   ): Promise<Result> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
     const state = await this.#obtain(options);

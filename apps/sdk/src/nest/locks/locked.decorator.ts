@@ -3,6 +3,7 @@ import { StreamableFile } from '@nestjs/common';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import type { Latchkey } from '../../latchkey.js';
 import { enclosingFrames } from '../../locks/call-chain.js';
+import { checkMaxHold } from '../../locks/hold-limit.js';
 import type { LockHandle } from '../../locks/lock-handle.js';
 import { shuttingDown } from '../../locks/lock-waits.js';
 import { checked, CHECKED_LATER, FLAG, NUMBER, optionCheck, type Rules } from '../../options/option-checks.js';
@@ -26,6 +27,8 @@ export type LockedOptions = {
   readonly weight?: number | FromArguments<number>;
   /** How long to wait before the call rejects with `LockHeldError`. Default 30,000; `Infinity` for no limit. */
   readonly waitMs?: number;
+  /** Ends the hold this long after its grant, even if the method hangs: its signal aborts, and the lock passes on. Default: no limit. */
+  readonly maxHoldMs?: number | undefined;
   /** Whether a call in the async context of a holder shares its lock. An unrelated call can inherit that context. Default false. */
   readonly reentrant?: boolean;
   /** How long a cycle must last before the call rejects with `DeadlockError`. Default 5,000. */
@@ -63,6 +66,7 @@ const KNOWN_OPTIONS: Rules<LockedOptions> = {
   permits: CHECKED_LATER,
   weight: CHECKED_LATER,
   waitMs: CHECKED_LATER,
+  maxHoldMs: CHECKED_LATER,
   reentrant: FLAG,
   deadlockTimeoutMs: CHECKED_LATER,
   lockDelayMs: CHECKED_LATER,
@@ -96,6 +100,7 @@ function lockDecorator(
   if (decorator === 'Locked') checkValues(name, given);
   else checked('@WithLock', 'waitMs', NUMBER, givenWaitMs);
   const waitMs = Math.max(0, givenWaitMs);
+  const maxHoldMs = checkMaxHold(`@${decorator}`, given.maxHoldMs);
   const options = { ...given, reentrant, deadlockTimeoutMs: given.deadlockTimeoutMs ?? defaults.deadlockTimeoutMs };
   return (target, key, descriptor) => {
     const problem = whyNoMethod(decorator, target, key);
@@ -113,6 +118,7 @@ function lockDecorator(
       const acquire = {
         owner,
         waitMs,
+        ...(maxHoldMs === undefined ? {} : { maxHoldMs }),
         ...(weight === undefined ? {} : { weight: typeof weight === 'function' ? weight(...args) : weight }),
         // A nested call is part of running work, which shutdown lets finish.
         ...(isHoldingLock() ? {} : runtime.waitLimit(waitMs)),

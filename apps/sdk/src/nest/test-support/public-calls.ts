@@ -17,7 +17,7 @@ import { subject, type Subject } from '../../test-support/call-subject.js';
 import { ANY_JSON } from '../../test-support/wrong-values.js';
 import * as nest from '../index.js';
 
-const LOCKED = { ...LOCK, mode: 'read', permits: 2, weight: 1, waitMs: 1, owner: ANY_JSON } as const;
+const LOCKED = { ...LOCK, mode: 'read', permits: 2, weight: 1, waitMs: 1, maxHoldMs: 60_000, owner: ANY_JSON } as const;
 const SETTINGS = { ...LIVE, namespace: 'a', path: 'b' };
 const UNUSED_BY_LOADER = new Set<unknown>(['apply', 'health', 'report']);
 const isList = (value: unknown): boolean => Array.isArray(value) && value.length > 0;
