@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { PROFILES } from '../../simulator/plan.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { readSource, ROOT } from './source-files.js';
 
@@ -11,7 +12,7 @@ type Job = {
   readonly if?: string;
   readonly uses?: string;
   readonly container?: { readonly image: string; readonly options: string };
-  readonly strategy?: { readonly matrix: { readonly include?: Check[] } };
+  readonly strategy?: { readonly matrix: { readonly include?: Check[]; readonly profile?: string[] } };
   readonly steps?: { readonly run?: string }[];
 };
 type Workflow = { readonly on: object; readonly permissions: unknown; readonly jobs: Record<string, Job> };
@@ -78,7 +79,12 @@ describe('the CI workflow', () => {
   });
 });
 
-describe.each(['ci', 'release'])('%s.yml', (name) => {
+it('the nightly workflow sweeps every profile with faults', () => {
+  const swept = workflow('nightly').jobs['sweep']?.strategy?.matrix.profile;
+  expect(swept).toEqual(PROFILES.filter((name) => name !== 'calm' && name !== 'benchmark'));
+});
+
+describe.each(['ci', 'nightly', 'release'])('%s.yml', (name) => {
   it('can only read, unless a job asks for more', () => {
     expect(workflow(name).permissions).toEqual({ contents: 'read' });
   });
