@@ -13,6 +13,14 @@ export const FENCING_MUTANTS = [
     tests: LAW,
   },
   {
+    id: 'fence-sql-ignores-a-refusal',
+    breaks: 'a stale token passes fenceSql',
+    file: `${FENCING}/fence-sql.ts`,
+    find: 'IF NOT FOUND THEN',
+    replace: 'IF false THEN',
+    tests: ['test/e2e/fencing/fence-check.isolated.test.ts', '--testNamePattern=fenceSql'],
+  },
+  {
     id: 'fence-refuses-equal-token',
     breaks: 'a holder can write only once',
     file: `${FENCING}/fence-check.ts`,

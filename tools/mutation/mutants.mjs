@@ -11,6 +11,7 @@ import { FRESHNESS_MUTANTS } from './freshness-mutants.mjs';
 import { JOB_MUTANTS } from './job-mutants.mjs';
 import { SERVER_MUTANTS } from './server-mutants.mjs';
 import { POOLER_MUTANTS } from './pooler-mutants.mjs';
+import { MEMORY_MUTANTS } from './memory-mutants.mjs';
 import { RACE_MUTANTS } from './race-mutants.mjs';
 import { STANDBY_MUTANTS } from './standby-mutants.mjs';
 import { CONNECTION_MUTANTS } from './connection-mutants.mjs';
@@ -46,6 +47,7 @@ export const MUTANTS = [
   ...STANDBY_MUTANTS,
   ...POOLER_MUTANTS,
   ...RACE_MUTANTS,
+  ...MEMORY_MUTANTS,
   ...COPY_MUTANTS,
   ...TAKEOVER_MUTANTS,
   ...CONNECTION_MUTANTS,

@@ -83,6 +83,15 @@ describe('what a node knows of a lease', () => {
     expect(client.knownRemainingMs(LEASE)).toBeNull();
   });
 
+  it('knows of at most 200,000 leases, because it may never hear of the end of some', () => {
+    const { client } = world(() => []);
+    const grant = (number: number) => client.granted(leaseId(number.toString(16).padStart(16, '0')), TTL_MS, 0);
+    for (let number = 1; number <= 200_000; number += 1) grant(number);
+    expect(client.knownRemainingMs(LEASE)).toBe(TTL_MS);
+    grant(200_001);
+    expect(client.knownRemainingMs(LEASE)).toBeNull();
+  });
+
   it('forgets a lease that has ended', () => {
     const { clock, client } = world(() => [full]);
     client.granted(LEASE, TTL_MS, clock.nowMs());

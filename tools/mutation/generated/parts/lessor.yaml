@@ -27,10 +27,6 @@ accepted:
     - speed: Only schedules the same send again.
       mutants:
         - 'sendAtMs >= this.sendAtMs → sendAtMs > this.sendAtMs'
-    - speed: Only bounds the memory of a cache.
-      mutants:
-        - 'this.livesUntilMs.size >= MAX_KNOWN_LEASES → false'
-        - 'this.livesUntilMs.size >= MAX_KNOWN_LEASES → this.livesUntilMs.size > MAX_KNOWN_LEASES'
   libs/node-service/src/lessor/lessor.ts:
     - speed: Only skips an empty loop.
       mutants:

@@ -79,16 +79,10 @@ accepted:
       mutants:
         - '[] → ["Stryker was here"] (6)'
         - 'link === undefined → false'
-    - speed: Only frees an empty list.
-      mutants:
-        - 'links.length === 0 → false'
   libs/state-machine/src/locks/nested-waits.ts:
     - equivalent: A request is added with its first entry, and its list of entries never shrinks.
       mutants:
         - 'entries[0]?.record → entries[0].record'
-    - speed: Only frees an empty set.
-      mutants:
-        - 'requests?.size === 0 → false'
   libs/state-machine/src/locks/queue-changes.ts:
     - speed: Only saves a lookup in an empty queue.
       mutants:
@@ -147,9 +141,6 @@ accepted:
         - 'holdId !== null && entry.request !== null → true'
         - 'holdId !== null && entry.request !== null → holdId !== null || entry.request !== null'
         - 'holdId !== null → true'
-    - speed: Only frees a view that no reader gets any more; the next freeze replaces it.
-      mutants:
-        - '{ this.#frozen = null; this.nameIndexes.locks.thaw(); this.nameIndexes… → {}'
     - speed: Without a leading zero both spellings are one key, and its second deletion does nothing.
       mutants:
         - "!id.leaseId.startsWith('0') → false"

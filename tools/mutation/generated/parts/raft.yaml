@@ -84,13 +84,9 @@ accepted:
     - equivalent: Compacting to the base again drops nothing.
       mutants:
         - base.index <= this.base.index → base.index < this.base.index
-    - speed: Only changes when the memory of compacted entries is freed.
+    - speed: Only cuts the arrays one compaction earlier.
       mutants:
-        - offset < start → false
-        - offset < start → offset >= start
-        - this.start * 2 > this.entries.length → false
         - this.start * 2 > this.entries.length → this.start * 2 >= this.entries.length
-        - this.start * 2 → this.start / 2
     - equivalent: The search asks only for offsets that have an entry.
       mutants:
         - this.entries[offset]?.term → this.entries[offset].term
