@@ -5,7 +5,7 @@ const CHECKS = {
 };
 const STALE = 'a replaced process serves reads and renews leases (FAILURE-MODES 33)';
 const EARLY = 'a caller relies on a confirmation from before it arrived (FAILURE-MODES 22)';
-const LATE_TESTS = ['libs/node-service/src/requests/late-confirmations.test.ts'];
+const LATE_TESTS = ['test/e2e/cluster/late-confirmations.test.ts'];
 
 /** Mistakes in how a sole voter confirms its claim of the store. */
 export const CLAIM_MUTANTS = [

@@ -1,6 +1,6 @@
 import type { ClientRequest } from '@latchkey/contracts';
 import { describe, expect, it } from 'vitest';
-import { ADMIN, ServiceCluster } from '../../../../test/support/service-cluster.js';
+import { ADMIN, ServiceCluster } from '../../support/service-cluster.js';
 
 const LEASE = '0000000000000001';
 /** Well below the election timeout. */
