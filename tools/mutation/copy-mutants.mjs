@@ -162,8 +162,15 @@ export const COPY_MUTANTS = [
     breaks: 'a restored cluster has larger tokens than the next one',
     file: 'libs/state-machine/src/checkpoint/raise-revisions.ts',
     ...RISING,
-    find: '? byClock : Infinity',
+    find: '? nearClock : Infinity',
     replace: '? Infinity : Infinity',
+  },
+  {
+    id: 'fast-restore-costs-weeks',
+    breaks: 'a restore on a fast machine has larger tokens than the next one',
+    ...RESTORE_JUMP,
+    find: 'Math.min(step, RESTORE_REVISION_STEP)',
+    replace: 'RESTORE_REVISION_STEP',
   },
   {
     id: 'held-restore-ignores-clock',

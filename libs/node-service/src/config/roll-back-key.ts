@@ -2,6 +2,7 @@ import {
   InvalidRequest,
   parseRequest,
   type ConfigDiffResult,
+  type ConfigNote,
   type RequestOf,
   type ResultOf,
 } from '@latchkey/contracts';
@@ -63,11 +64,8 @@ export async function rollBackKey(
   const value = target.get(request.key) ?? null;
   if (value === null && mustExist)
     throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${targetRevision}`);
-  // A repeated request finds the key deleted by its first attempt.
-  const isUnknown =
-    target.size + current.size === 0 && !heldVersions(reader, key).some((each) => each.revision > targetRevision);
-  if (isUnknown) await schedulerOf(parts.clock).share(refuseSection(reader, request));
-  const notes = noteAbout('NOTHING_TO_RESTORE', isUnknown ? [request.key] : []);
+  const notes =
+    target.size + current.size > 0 ? [] : await schedulerOf(parts.clock).share(ofAbsentKey(reader, request));
   const write = {
     ...fields,
     value,
@@ -97,25 +95,21 @@ export async function rollBackKey(
     namespace: request.namespace,
     ...(changes.length === 0 ? { writes: [], kept: writes } : { writes }),
   };
-  return untilUndisturbed(() =>
-    submit(parts, {
-      request,
-      call,
-      settings,
-      changes,
-      notes,
-      command: submitted,
-      store,
-      names: (name) => name === request.key,
-    }),
-  );
+  const names = (name: string): boolean => name === request.key;
+  const submission = { request, call, settings, changes, notes, command: submitted, store, names };
+  return untilUndisturbed(() => submit(parts, submission));
 }
 
-/** Refuses a name that has only keys below it, if those have changed: they would not be as they were. @throws WireError */
-function* refuseSection(
+/**
+ * The notes for a key that exists neither now nor at the revision.
+ * @throws WireError if keys below it have changed, because they would not be as they were
+ */
+function* ofAbsentKey(
   reader: StateReader,
   { namespace, key, toRevision: revision }: RequestOf<'configRollback'> & { readonly key: string },
-): Steps {
+): Steps<readonly ConfigNote[]> {
+  // A repeated request finds the key deleted by its first attempt.
+  if (heldVersions(reader, toKey(settingKey(namespace, key))).some((each) => each.revision > revision)) return [];
   const prefix = key.replace(/\/?$/, '/');
   for (const below of keysWithHistory(reader, settingKey(namespace, prefix))) {
     if ((reader.configHistory.versions(below).at(-1)?.modRevision ?? 0) > revision)
@@ -125,6 +119,7 @@ function* refuseSection(
       );
     yield;
   }
+  return noteAbout('NOTHING_TO_RESTORE', [key]);
 }
 
 /**

@@ -99,8 +99,7 @@ function lockDecorator(
   // Programs that use @WithLock may pass the text of an environment variable, and learn of other wrong values from each call.
   if (decorator === 'Locked') checkValues(name, given);
   else checked('@WithLock', 'waitMs', NUMBER, givenWaitMs);
-  const waitMs = Math.max(0, givenWaitMs);
-  const maxHoldMs = checkMaxHold(`@${decorator}`, given.maxHoldMs);
+  const [waitMs, maxHoldMs] = [Math.max(0, givenWaitMs), checkMaxHold(`@${decorator}`, given.maxHoldMs)];
   const options = { ...given, reentrant, deadlockTimeoutMs: given.deadlockTimeoutMs ?? defaults.deadlockTimeoutMs };
   return (target, key, descriptor) => {
     const problem = whyNoMethod(decorator, target, key);
