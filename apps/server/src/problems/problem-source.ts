@@ -16,9 +16,9 @@ import { JobMetrics } from '../metrics/jobs/job-metrics.js';
 import type { Summary } from '../metrics/jobs/messages.js';
 import { Readings } from '../metrics/jobs/readings.js';
 import type { Reading } from '../metrics/jobs/take-reading.js';
+import { exposeProblems, MAX_LISTED_PROBLEMS } from '../metrics/problem-gauges.js';
 import { inTurns } from '../metrics/turns.js';
 import { NODE_SERVICE } from '../node/tokens.js';
-import { exposeProblems, MAX_LISTED_PROBLEMS } from './exposition.js';
 
 const BARRIER_PATIENCE_MS = 3_000;
 

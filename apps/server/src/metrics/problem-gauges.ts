@@ -1,7 +1,7 @@
 import { PROBLEM_KINDS } from '@latchkey/contracts';
 import type { Finding } from '@latchkey/node-service';
 import type { Steps } from '@latchkey/scheduler';
-import { escaped, gaugeOf, headOf } from '../metrics/jobs/exposition.js';
+import { escaped, gaugeOf, headOf } from './jobs/exposition.js';
 
 /** Of each kind, in the route and by name in the metrics. */
 export const MAX_LISTED_PROBLEMS = 1_000;
