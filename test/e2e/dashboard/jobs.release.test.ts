@@ -39,8 +39,8 @@ it("shows groups, their failing partitions and cron jobs, and groups a group's l
 
   await ui.goTo('Locks');
   await ui.expectRows('Held locks', [
-    /^partitions\/feeds and 4 partitions/,
     /^cron\/sync /,
+    /^partitions\/feeds and 4 partitions/,
     /^partitions\/unrelated\/1/,
   ]);
   await ui.link('and 4 partitions').click();

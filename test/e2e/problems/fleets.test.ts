@@ -1,6 +1,7 @@
 // Laws: what keeps an application from working is on the list, and a healthy application has an empty one.
 import { atOnce } from '@latchkey/scheduler';
-import { nodeId } from '@latchkey/raft';
+import { ANONYMOUS } from '@latchkey/node-service';
+import { leaseId } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { chances } from '../../support/chances.js';
 import { environmentNumber } from '../../support/environment-number.js';
@@ -51,7 +52,7 @@ async function run(seed: number, hasIncidents: boolean, longHolds = ['long/']): 
     knowsAllAtMs.set(id, clock.nowMs() + RELEARN_MS);
   };
   const outage = async (): Promise<void> => {
-    for (const id of NODES) cluster.network.partition([nodeId(id)]);
+    for (const id of NODES) cluster.isolate(id);
     for (const id of NODES) knowsAllAtMs.set(id, Infinity);
     await pass(20_000 + chance(70_000));
     cluster.network.heal();
@@ -85,4 +86,22 @@ describe('the list of problems, in generated fleets', { timeout: 120_000 }, () =
     expect(violations).toContainEqual(expect.stringMatching(/^false alarm: lock long\/leader/));
     expect(violations).toContainEqual(expect.stringMatching(/^missed: lock/));
   });
+});
+
+it('does not blame a hold for the minute of an outage, and says so until it can tell', async () => {
+  const cluster = await new ServiceCluster({}, 'manual').start();
+  const { problems } = cluster.at('n1');
+  problems.start();
+  // No client renews these leases, so the holder is one that has died in the outage.
+  const leases = [leaseId('000000000000000a'), leaseId('000000000000000b')];
+  await cluster.propose(leases.map((id) => ({ type: 'leaseGrant', leaseId: id, ttlMs: 10_000 })));
+  for (const lease of leases) cluster.send('n1', ANONYMOUS, { op: 'acquire', space: 'locks', name: 'a', lease });
+  await cluster.clock.advance(100);
+  for (const id of NODES) cluster.isolate(id);
+  await cluster.clock.advance(70_000);
+  cluster.network.heal();
+  await cluster.clock.advance(5_000);
+  expect(atOnce(problems.find())).toMatchObject({ findings: [], gaps: [expect.stringContaining('outage')] });
+  await cluster.clock.advance(10_000);
+  expect(atOnce(problems.find())).toMatchObject({ findings: [], gaps: [] });
 });
