@@ -8,6 +8,8 @@ export const QUANTITIES = {
   oldestPercent: { label: 'went to the oldest waiter', unit: '%', digits: 1 },
   longestWaitMs: { label: 'longest wait', unit: 'ms', digits: 0 },
   deliveredPercent: { label: 'changes delivered', unit: '%', digits: 1 },
+  lastReplicaMs: { label: 'until the last replica has the value', unit: 'ms', digits: 0 },
+  changeCpuMs: { label: 'CPU of all servers for a change', unit: 'ms', digits: 0 },
   gapMs: { label: 'longest gap without a write', unit: 'ms', digits: 0 },
   failedWrites: { label: 'writes that failed, per round', unit: '', digits: 1 },
   restartMs: { label: 'until the first read', unit: 'ms', digits: 0 },

@@ -10,10 +10,14 @@ const STEP_LIMIT_MS: Readonly<Record<Stage, number>> = {
   everyday: 90_000,
   load: 90_000,
   loss: 90_000,
+  replicas: 400_000,
+  outage: 400_000,
   rest: 400_000,
   sessions: 400_000,
   large: 400_000,
 };
+
+const SESSION_STAGES: ReadonlySet<Stage> = new Set(['replicas', 'outage', 'sessions']);
 
 /** A workload and the systems that run it. */
 export type Contest = { readonly workload: Workload; readonly systems: readonly SystemName[] };
@@ -56,7 +60,7 @@ export async function runComparison(plan: ComparisonPlan, listener: ComparisonLi
 /** Sessions cannot pause for another system's turn, so each system holds them alone. */
 function separateSessions(contest: Contest): readonly Contest[] {
   const { workload, systems } = contest;
-  return workload.stage === 'sessions' ? systems.map((system) => ({ workload, systems: [system] })) : [contest];
+  return SESSION_STAGES.has(workload.stage) ? systems.map((system) => ({ workload, systems: [system] })) : [contest];
 }
 
 class ContestRun {

@@ -6,6 +6,8 @@ export const WORKLOAD_NAMES = {
   watch: (watchers: number, connections: WatchConnections) =>
     `${watchers.toLocaleString('en-US')} watchers, ${connections === 'own' ? 'a connection each' : 'one connection'}`,
   watchCeiling: '100 watchers, most events',
+  replicas: (count: number, following: Following) => `${count.toLocaleString('en-US')} replicas follow a ${following}`,
+  replicaOutage: 'leader killed under 1,000 replicas',
   leaderKilled: 'leader killed under 100 puts/s',
   leaderHung: 'leader hung under 100 puts/s',
   largeTakeover: 'leader killed under 100 puts/s, large key space',
@@ -24,3 +26,5 @@ export const LOAD_OPERATIONS = ['put', 'get', 'lock and unlock'] as const;
 export type LoadOperation = (typeof LOAD_OPERATIONS)[number];
 export const ABILITY_OF = { put: 'kv', get: 'kv', 'lock and unlock': 'lock' } as const;
 export type WatchConnections = 'own' | 'shared';
+/** Latchkey follows a setting with `live`, and a key with `kv.watch`. Its peers have one watch for both. */
+export type Following = 'setting' | 'key';

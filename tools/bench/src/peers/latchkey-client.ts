@@ -1,9 +1,14 @@
 import type { Latchkey } from '@latchkey/sdk';
-import type { Client, HeldLock } from './system.js';
+import { LatchkeySettings } from './latchkey-settings.js';
+import type { Client, HeldLock, Settings } from './system.js';
 
 /** The SDK as it is. */
 export class LatchkeyClient implements Client {
-  constructor(private readonly latchkey: Latchkey) {}
+  readonly settings: Settings;
+
+  constructor(private readonly latchkey: Latchkey) {
+    this.settings = new LatchkeySettings(latchkey.config('bench'));
+  }
 
   put(key: string, value: Uint8Array): Promise<unknown> {
     return this.latchkey.kv.put(key, value);

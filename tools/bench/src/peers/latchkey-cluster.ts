@@ -1,7 +1,7 @@
 import { connect } from '@latchkey/sdk';
 import { latchkeyHttpClient } from './http-clients.js';
 import { LatchkeyClient } from './latchkey-client.js';
-import { connectOneOfMany } from './latchkey-crowd.js';
+import { connectOneOfMany, connectReplica } from './latchkey-crowd.js';
 import { openLatchkeySession } from './latchkey-session.js';
 import type { Client, Cluster, KeyValueClient, Member, Purpose, Session } from './system.js';
 
@@ -25,6 +25,7 @@ export abstract class LatchkeyCluster implements Cluster {
   async connect(purpose: Purpose, member?: RunningNode): Promise<Client> {
     const endpoints = (member === undefined ? this.members() : [member]).map(({ clientUrl }) => clientUrl);
     if (purpose === 'crowd') return new LatchkeyClient(await connectOneOfMany(endpoints));
+    if (purpose === 'replica') return new LatchkeyClient(await connectReplica(endpoints));
     if (purpose === 'failover') return new LatchkeyClient(await connect({ endpoints }));
     return new LatchkeyClient(await connect({ endpoints: [(await this.settledLeader()).clientUrl] }));
   }

@@ -10,7 +10,7 @@ import type { System } from './system.js';
 export const latchkeySystem: System = {
   name: 'latchkey',
   title: 'Latchkey on Postgres',
-  abilities: ['kv', 'lock', 'watch', 'leader', 'http', 'sessions'],
+  abilities: ['kv', 'lock', 'watch', 'leader', 'http', 'sessions', 'settings'],
   missing: () => null,
   version: workingTree,
   create: async (directory) => new ThreeNodes(join(directory, 'data'), 'postgres'),

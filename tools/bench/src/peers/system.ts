@@ -15,7 +15,7 @@ export const SYSTEM_NAMES = [
 export type SystemName = (typeof SYSTEM_NAMES)[number];
 
 /** What a workload needs. `leader`: more than one member, one of which can be lost. */
-export type Ability = 'kv' | 'lock' | 'watch' | 'leader' | 'http' | 'sessions';
+export type Ability = 'kv' | 'lock' | 'watch' | 'leader' | 'http' | 'sessions' | 'settings';
 
 /** The most operations that etcd allows in a transaction. */
 export const BULK_INSERT_KEYS = 128;
@@ -46,9 +46,10 @@ export type Member = {
 /**
  * - `load`: one client that does all the work, connected the shortest way (to the leader where the system has one).
  * - `crowd`: one of very many clients in this process.
+ * - `replica`: like `crowd`, but with the default settings of a service.
  * - `failover`: told of all members, so that it can go elsewhere.
  */
-export type Purpose = 'load' | 'crowd' | 'failover';
+export type Purpose = 'load' | 'crowd' | 'replica' | 'failover';
 
 export interface Cluster {
   /** Starts all members and waits until they serve. */
@@ -87,11 +88,22 @@ export interface Client {
   prepareLocks(names: readonly string[]): Promise<void>;
   /** Resolves when the watch is in place: every later `put` of the key reaches `onValue`. */
   watch(key: string, onValue: (value: Uint8Array) => void): Promise<void>;
+  /** With the ability `settings`: they are more than watched keys. */
+  readonly settings?: Settings;
   close(): Promise<void>;
 }
+
+export type Settings = Pick<Client, 'insert' | 'put' | 'watch'> & {
+  /** Whether the cluster has recently confirmed every setting that this client follows. */
+  isFresh(): boolean;
+};
 
 export type KeyValueClient = Pick<Client, 'put' | 'get' | 'close'>;
 
 export type Session = { isAlive(): boolean };
 
-export type HeldLock = { release(): Promise<unknown> };
+export type HeldLock = {
+  /** Aborts when the lock is lost, if the client can tell. */
+  readonly signal?: AbortSignal;
+  release(): Promise<unknown>;
+};
