@@ -33,6 +33,7 @@ import type { KeptLease } from './session/kept-lease.js';
 import { LeaseGranter } from './session/lease-granter.js';
 import { SessionKeeper } from './session/session-keeper.js';
 import { listenForAbort, stopListening } from './waiting/shared-signal.js';
+import { PROOF_INTERVAL_MS } from './watch/cluster-contact.js';
 import { WatchHub } from './watch/watch-hub.js';
 import { TimedHolds } from './locks/timed/timed-holds.js';
 import { StartedWork } from './work/started-work.js';
@@ -129,6 +130,7 @@ export class ClientCore {
     });
     this.timedHolds = new TimedHolds({ clock, requests, granter, newLeaseId });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.sessions, sessionTtlMs });
+    watches.contact.onConfirming = () => this.heartbeatStarter.renewIfDueWithin(PROOF_INTERVAL_MS);
     const readers = new ReaderRegistry({ requests, sleeps, clock, random });
     const observed = observeReveals(observeConfigWrites(requests), readers);
     this.config = { requests: observed, watches, sleeps, work, readers, endpoints: this.#endpoints, whyUnanswered };
@@ -263,9 +265,9 @@ export class ClientCore {
       receivedBytes: () => this.#connection.receivedBytes,
       ask: () => {
         void this.requests.call({ op: 'status' }).catch(() => undefined);
-        this.#connection.suspect();
         this.#serviceCheck.run();
       },
+      suspect: () => this.#connection.suspect(),
       checked: () => this.#serviceCheck.tick(),
       late: (isLate) => (isLate ? this.#connection.seekOther('no response') : this.#connection.stay()),
       dead: () => this.#connection.failOver('no response'),

@@ -31,6 +31,11 @@ export type LivenessProbeParts = {
   readonly receivedBytes: () => number;
   /** Sends the probe: a request that the node can handle without the leader. */
   readonly ask: () => void;
+  /**
+   * Starts looking for another leader, which takes a connection. Called with the probe if requests are pending, and
+   * otherwise only if the probe is unanswered at the next check.
+   */
+  readonly suspect?: () => void;
   /** Called at every check, whether or not data has arrived. */
   readonly checked: () => void;
   /** Called with true when the probe's response is late, and with false if data arrives after all. */
@@ -117,6 +122,9 @@ export class LivenessProbe {
     this.#silentMs += CHECK_INTERVAL_MS;
     if (this.#isAsked) return this.#awaitResponse();
     const traffic = this.#isResponseOwed ? 'requests' : this.parts.traffic();
+    // A request that is new to this check may have only just left, however long the silence before it has lasted.
+    if (traffic === 'requests' && !this.#isResponseOwed)
+      this.#silentMs = Math.min(this.#silentMs, PROBE_AFTER_SILENCE_MS);
     this.#isResponseOwed = traffic === 'requests';
     this.#calmMs += CHECK_INTERVAL_MS;
     if (traffic !== 'requests' || this.#calmMs >= CALM_MS) this.#doublings = 0;
@@ -132,9 +140,11 @@ export class LivenessProbe {
     this.#silentMs = 0;
     this.#isAsked = true;
     this.parts.ask();
+    if (traffic === 'requests') this.parts.suspect?.();
   }
 
   #awaitResponse(): void {
+    if (!this.#isResponseOwed && this.#silentMs === CHECK_INTERVAL_MS) this.parts.suspect?.();
     if (this.#silentMs >= PROBE_TIMEOUT_MS) this.#calmMs = 0;
     const factor = 2 ** this.#doublings;
     if (this.#silentMs >= PROBE_DEAD_MS * factor) {

@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Credentials } from '../ports/credentials.js';
 import { Latchkey } from '../latchkey.js';
 import { ClientWorld, NODE_1, SESSION_TTL_MS, track } from '../test-support/client-world.js';
+import { refusal } from '../test-support/fake-store.js';
 import { DeferredHeartbeat } from './deferred-heartbeat.js';
 import { MainThreadHeartbeat } from './main-thread-heartbeat.js';
 
@@ -95,5 +96,30 @@ describe('a deferred heartbeat', () => {
     world.heal();
     await world.clock.advance(2_000);
     expect(lease.state).toBe('resolved');
+  });
+});
+
+describe('the renewals of a client that only follows a setting', () => {
+  /** The operations of each frame in the first minute. */
+  async function idleMinute(sessionTtlMs: number) {
+    const { world, core } = await deferredClient(sessionTtlMs);
+    const { contact } = core.watches;
+    contact.follow(() => void contact.confirm());
+    const node = world.cluster.node(NODE_1);
+    node.refuse = ({ op }) => (op === 'leaseInfo' ? refusal('LEASE_NOT_FOUND') : null);
+    const { frames } = node;
+    frames.length = 0;
+    await world.clock.advance(60_000);
+    return frames.map(([, , requests]) => requests.map(([, { op }]) => op).join());
+  }
+
+  it('share the frames of its confirmations, except the first', async () => {
+    const shared = Array<string>(18).fill('leaseInfo,leaseKeepAlive');
+    expect(await idleMinute(SESSION_TTL_MS)).toEqual(['leaseInfo', 'leaseKeepAlive', 'leaseInfo', ...shared]);
+  });
+
+  it('stay rare with a long session', async () => {
+    const renewals = (await idleMinute(60_000)).filter((frame) => frame.includes('leaseKeepAlive'));
+    expect(renewals).toHaveLength(3);
   });
 });

@@ -26,6 +26,7 @@ export class HeartbeatStarter {
   #deferred: DeferredHeartbeat | null;
   #isStarted: boolean;
   #timer: Timer | null = null;
+  #renewedAtMs: number | null = null;
 
   constructor(private readonly parts: StarterParts) {
     this.#deferred = parts.heartbeat instanceof DeferredHeartbeat ? parts.heartbeat : null;
@@ -64,6 +65,15 @@ export class HeartbeatStarter {
     return this.#waitWhile(() => this.#deferred !== null && this.parts.sessions.current === null, deadlineMs);
   }
 
+  /**
+   * Renews now if the next renewal over the main connection is due within this time. The first keeps its time, because
+   * a roll-out takes it as a sign that the process is no short script.
+   */
+  renewIfDueWithin(withinMs: number): void {
+    const dueMs = (this.#renewedAtMs ?? Infinity) + this.parts.sessionTtlMs / RENEWALS_PER_TTL;
+    if (dueMs <= this.parts.clock.nowMs() + withinMs) this.#renew();
+  }
+
   close(): void {
     this.#deferred = null;
     this.#timer?.cancel();
@@ -77,10 +87,14 @@ export class HeartbeatStarter {
   }
 
   #scheduleRenewal(): void {
-    this.#timer = this.parts.clock.setTimer(this.parts.sessionTtlMs / RENEWALS_PER_TTL, () => {
-      if (this.#deferred?.isRenewing !== false) return this.close();
-      this.#scheduleRenewal();
-      this.parts.granter.reconfirm();
-    });
+    this.#timer?.cancel();
+    this.#timer = this.parts.clock.setTimer(this.parts.sessionTtlMs / RENEWALS_PER_TTL, () => this.#renew());
+  }
+
+  #renew(): void {
+    if (this.#deferred?.isRenewing !== false) return this.close();
+    this.#renewedAtMs = this.parts.clock.nowMs();
+    this.#scheduleRenewal();
+    this.parts.granter.reconfirm();
   }
 }

@@ -17,6 +17,8 @@ const NEGLIGIBLE_MS = 250;
 export class ClusterContact {
   /** When the watches last had to resume, after which they may have a backlog. */
   resumedAtMs: number = -Infinity;
+  /** Called when a confirmation is requested, so that other requests can share its frame. */
+  onConfirming: (() => void) | null = null;
   #gapEndMs = -Infinity;
   #cutOffAtMs: number | null = null;
   #ranAtMs = -Infinity;
@@ -83,6 +85,7 @@ export class ClusterContact {
         throw error;
       });
       this.#confirmation = { askedAtMs, done: reading.then(() => askedAtMs) };
+      this.onConfirming?.();
     }
     return this.#confirmation.done;
   }
