@@ -30,7 +30,8 @@ export function executeReaderReport(context: ApplyContext, command: CommandOf<'r
   hash.mixText(leaseId);
   for (const number of [readerId, report?.revision ?? 0, report?.rejectedRevision ?? 0]) hash.mixNumber(number);
   if (report !== null) {
-    const reader = { ...report, ...reporterOf(context, leaseId, report), leaseId, readerId };
+    // A spread that is followed by fields takes longer than all the rest of a report.
+    const reader = Object.assign({ leaseId, readerId }, report, reporterOf(context, leaseId, report));
     readers.set(reader);
     for (const prefix of context.behaviour >= BEHAVIOURS.plans ? report.prefixes : []) {
       const running = rollouts.running.get(prefix);
