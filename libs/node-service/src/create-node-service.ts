@@ -1,6 +1,6 @@
 import { inProcessJobs, ValidatorCache, type ConfigJobs } from '@latchkey/config/jobs';
 import { schedulerOf } from '@latchkey/scheduler';
-import { answerQuestion, LeaseClient, Lessor, remainingMsOf } from './lessor/index.js';
+import { answerQuestion, LeaseClient, Lessor, MAX_GATHER_MS, remainingMsOf } from './lessor/index.js';
 import { createReplica, type Clock, type PeerTransport, type StoreWitness } from '@latchkey/replica';
 import { AdministrationHandler } from './administration/administration-handler.js';
 import { Administration } from './administration/administration.js';
@@ -9,6 +9,7 @@ import { SystemClock } from './cluster/system-clock.js';
 import { ClusterNode, type ReplicaFactory } from './cluster/cluster-node.js';
 import { NodeEvents } from './cluster/node-events.js';
 import { NodeStatus } from './cluster/node-status.js';
+import { HeldReports } from './cluster/held-reports.js';
 import { Proposer } from './cluster/proposer.js';
 import { SchemaChecker } from './config/schema-checker.js';
 import { SessionOrder } from './config/session-order.js';
@@ -110,7 +111,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const events = new NodeEvents(loggers.part('raft'));
   const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger: loggers.part('node') });
   const replica = (): ClusterNode['serving'] => node.serving;
-  const proposer = new Proposer(replica, node.clusterVersion);
+  const heldReports = gathers(parts) ? new HeldReports(clock, node.state.reader) : undefined;
+  const proposer = new Proposer(replica, node.clusterVersion, heldReports);
   const early = attachEarlyRenewals({ options, clock, node, events }, loggers);
   const { access, start, stop } = attachAccess({ options, clock, node, early, proposer, logger: loggers.part('node') });
   const core: Core = { options, access, clock, node, events, proposer };
@@ -256,17 +258,22 @@ function configParts(
  * How long renewals are gathered into a batch. It is well below what an SDK waits for a renewal: an eighth of the TTL,
  * and at least 50 ms.
  */
-const renewalGatherMs = (ttlMs = 0): number => Math.min(50, Math.max(10, ttlMs / 200));
+const renewalGatherMs = (ttlMs = 0): number => Math.min(MAX_GATHER_MS, Math.max(10, ttlMs / 200));
+/** The renewals and probes of so many idle clients start more rounds than the heartbeats do. */
+const FLEET_LEASES = 32;
 
-function attachLeaseClient({ node, clock }: Core): LeaseClient {
+const gathers = ({ options, clock }: Pick<Core, 'options' | 'clock'>): boolean =>
+  options.gathersRequests ?? clock instanceof SystemClock;
+
+function attachLeaseClient(core: Core): LeaseClient {
+  const { node, clock } = core;
   const client = new LeaseClient({
     clock,
     askLeader: (question) => node.askLeader('leases', question),
     lives: (leaseId) => node.state.reader.lease(leaseId) !== null,
     readBarrier: () => node.replica.readBarrier(),
-    // A test's clock may stand still while the test awaits a renewal.
-    busyGatherMs:
-      clock instanceof SystemClock ? (leaseId) => renewalGatherMs(node.state.reader.lease(leaseId)?.ttlMs) : undefined,
+    busyGatherMs: gathers(core) ? (leaseId) => renewalGatherMs(node.state.reader.lease(leaseId)?.ttlMs) : undefined,
+    isFleet: () => gathers(core) && node.state.reader.leaseCount >= FLEET_LEASES,
   });
   // A replaced state needs no listener: what is known of a lease stays true while it lives.
   node.state.onApply((result) => client.applied(result));

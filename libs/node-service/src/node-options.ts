@@ -39,6 +39,8 @@ export type NodeOptions = {
   readonly applyWorkPerStep?: number | undefined;
   /** Lets a simulation change when the node rests. Default: `DEFAULT_REST`. */
   readonly rest?: RestOptions | undefined;
+  /** Lets a test gather requests in virtual time. Default: only on the system's clock, because another may stand still. */
+  readonly gathersRequests?: boolean | undefined;
   /** Default: `DEFAULT_IDENTITY_LIMITS`. */
   readonly identityLimits?: IdentityLimitOptions;
   /** Other machines can reach the client port. Default: false. */

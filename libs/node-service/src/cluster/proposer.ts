@@ -6,10 +6,12 @@ import {
   versionOfCommand,
   type ApplyResult,
   type Command,
+  type CommandBatch,
   type CommandOrigin,
 } from '@latchkey/state-machine';
 import type { ClusterVersion } from '../upgrade/cluster-version.js';
 import { batchWeight } from './batch-weight.js';
+import type { HeldReports } from './held-reports.js';
 
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
 /**
@@ -18,7 +20,7 @@ const NO_ORIGIN: CommandOrigin = { type: 'none' };
 export const MAX_GROUP_BATCHES = 128;
 /** The weight limit of a group, in the unit of `batchWeight`, which also counts what a command may read. */
 const MAX_GROUP_WEIGHT = 64 * 1024;
-/** The frequent commands. Those that change sessions, access or roll-outs are rare, and listeners see each entry of them alone. */
+/** The frequent commands. Others that change sessions, access or roll-outs are rare, and listeners see each entry of them alone. */
 const SHARING_COMMANDS = new Set<Command['type']>([
   'put',
   'delete',
@@ -50,6 +52,7 @@ export class Proposer {
   constructor(
     private readonly replica: () => Pick<Replica<ApplyResult>, 'propose' | 'atNextTurn'>,
     private readonly version: Pick<ClusterVersion, 'current' | 'require'>,
+    private readonly reports?: Pick<HeldReports, 'pass'>,
   ) {}
 
   /** Whether the command needs a newer cluster version than this node has applied. */
@@ -66,8 +69,12 @@ export class Proposer {
       const raised = this.version.require('this operation', versionOfCommand(gated));
       return raised.then(() => this.propose(commands, origin, options));
     }
-    const batch = { origin, commands };
-    const weight = this.version.current < BEHAVIOURS.plans ? Infinity : commands.reduce(addWeight, 0);
+    const add = (): Promise<BatchResult> => this.add({ origin, commands }, options);
+    return this.reports?.pass(commands, add) ?? add();
+  }
+
+  private add(batch: CommandBatch, options?: ProposeOptions): Promise<BatchResult> {
+    const weight = this.version.current < BEHAVIOURS.plans ? Infinity : batch.commands.reduce(addWeight, 0);
     if (this.groupWeight + weight > MAX_GROUP_WEIGHT || this.callers.length === MAX_GROUP_BATCHES) this.flush();
     if (weight > MAX_GROUP_WEIGHT || !this.group.add(batch)) {
       this.flush();
@@ -96,5 +103,9 @@ export class Proposer {
   };
 }
 
+/** Every instance reports each change of a setting. Ending a report visits all roll-outs, which its weight leaves out. */
+const sharesEntry = (command: Command): boolean =>
+  command.type === 'readerReport' ? command.report !== null : SHARING_COMMANDS.has(command.type);
+
 const addWeight = (sum: number, command: Command): number =>
-  SHARING_COMMANDS.has(command.type) ? sum + batchWeight(command) : Infinity;
+  sharesEntry(command) ? sum + batchWeight(command) : Infinity;

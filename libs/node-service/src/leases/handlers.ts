@@ -4,6 +4,7 @@ import { andThen, compareText, eachInSteps, schedulerOf, sortInSteps, type Steps
 import { leaseId, leaseNeed, singleKey, type LeaseId, type Need, type StateReader } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { instanceFields, instanceOf } from '../instances/wire-instance.js';
+import { isProbe } from '../limits/request-rates.js';
 import { lostTokens } from '../locks/lost-tokens.js';
 import { leaseNotFound } from '../requests/failures.js';
 import { anyIdentity, type Call, type HandlerParts, type Handlers } from '../requests/handler.js';
@@ -62,7 +63,8 @@ async function keepAlive(
   request: RequestOf<'leaseKeepAlive'>,
 ): Promise<ResultOf<'leaseKeepAlive'>> {
   const id = leaseId(request.id);
-  const left = await leases.renew(id);
+  const isHeartbeat = request.holding === undefined && reader.instances.get(id) !== null;
+  const left = await (isHeartbeat ? leases.renewInBackground(id) : leases.renew(id));
   if (left === null) throw leaseNotFound();
   if (request.holding === undefined) return { revision: reader.revision, id, ...left };
   // This node may have applied neither the grant nor the loss of a token.
@@ -84,6 +86,7 @@ async function leaseInfo(
   call: Call,
 ): Promise<ResultOf<'leaseInfo'>> {
   const id = leaseId(request.id);
+  if (isProbe(request, reader)) await leases.awaitNextBatch();
   await readBarrier();
   throwIfDenied(call.guard.denial());
   const ttlMs = reader.lease(id)?.ttlMs;

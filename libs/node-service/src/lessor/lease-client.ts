@@ -13,6 +13,8 @@ export type LeaseClientOptions = {
   readonly readBarrier: () => Promise<unknown>;
   /** How long this lease's renewal may gather with others while there are many. Default: until the end of the turn. */
   readonly busyGatherMs?: ((leaseId: LeaseId) => number) | undefined;
+  /** Whether the cluster has so many clients that their background requests are gathered at any rate. */
+  readonly isFleet?: () => boolean;
 };
 
 /** The lease's TTL in this node's state. If given, the leader is asked until it has applied the same one. */
@@ -36,6 +38,7 @@ const RETRY_MS = 20;
  */
 export const BUSY_RENEWALS = 20;
 const BUSY_WINDOW_MS = 100;
+export const MAX_GATHER_MS = 50;
 const MAX_ASKED_AGAIN = 16;
 const MAX_KNOWN_LEASES = 200_000;
 
@@ -45,6 +48,7 @@ const MAX_KNOWN_LEASES = 200_000;
  */
 export class LeaseClient {
   private gathering: Waiting[] = [];
+  private readonly probes: (() => void)[] = [];
   private readonly queries: Waiting[] = [];
   private sendAtMs = Infinity;
   private sendTimer: Timer | null = null;
@@ -74,7 +78,19 @@ export class LeaseClient {
 
   /** Renews a lease, or resolves to null if it is gone. @throws ReplicaError if no leader was reachable */
   renew(leaseId: LeaseId, appliedTtlMs?: AppliedTtl): Promise<Remaining | null> {
-    return this.settled(leaseId, () => this.gather(leaseId), appliedTtlMs);
+    return this.settled(leaseId, () => this.gather(leaseId, false), appliedTtlMs);
+  }
+
+  /** The same for a renewal that no caller is waiting for. */
+  renewInBackground(leaseId: LeaseId): Promise<Remaining | null> {
+    return this.settled(leaseId, () => this.gather(leaseId, this.options.isFleet?.() === true));
+  }
+
+  /** Resolves when a background read should take its barrier, so that a fleet's reads and renewals share one round. */
+  async awaitNextBatch(): Promise<void> {
+    if (this.options.isFleet?.() !== true) return;
+    this.sendWithin(MAX_GATHER_MS);
+    await new Promise<void>((resolve) => void this.probes.push(resolve));
   }
 
   /** A lower bound on the lease's remaining time, without a request. Null if nothing is known. */
@@ -150,18 +166,21 @@ export class LeaseClient {
     return lives(leaseId);
   }
 
-  private gather(leaseId: LeaseId): Promise<RenewAnswer> {
+  private gather(leaseId: LeaseId, canWait: boolean): Promise<RenewAnswer> {
     return new Promise((resolve, reject) => {
       this.gathering.push({ leaseId, resolve, reject });
-      const { clock, busyGatherMs } = this.options;
-      const gatherMs = this.countRenewal() ? (busyGatherMs?.(leaseId) ?? 0) : 0;
-      const sendAtMs = clock.nowMs() + gatherMs;
-      if (sendAtMs >= this.sendAtMs) return;
-      this.sendAtMs = sendAtMs;
-      this.sendTimer?.cancel();
-      if (gatherMs > 0) this.sendTimer = clock.setTimer(gatherMs, () => this.send());
-      else clock.defer(() => this.send());
+      this.sendWithin(this.countRenewal() || canWait ? (this.options.busyGatherMs?.(leaseId) ?? 0) : 0);
     });
+  }
+
+  private sendWithin(gatherMs: number): void {
+    const { clock } = this.options;
+    const sendAtMs = clock.nowMs() + gatherMs;
+    if (sendAtMs >= this.sendAtMs) return;
+    this.sendAtMs = sendAtMs;
+    this.sendTimer?.cancel();
+    if (gatherMs > 0) this.sendTimer = clock.setTimer(gatherMs, () => this.send());
+    else clock.defer(() => this.send());
   }
 
   /** Counts a renewal, and returns whether this window or the previous one is busy. */
@@ -181,6 +200,9 @@ export class LeaseClient {
     this.gathering = [];
     this.sendAtMs = Infinity;
     this.askInParts(gathered, 'renew');
+    const probes = this.probes.splice(0);
+    // The lessor gets the request in the replica's next turn, and its round starts in the one after.
+    if (probes.length > 0) this.options.clock.defer(() => probes.forEach((resolve) => resolve()));
   }
 
   private askInParts(gathered: readonly Waiting[], type: LessorQuestion['type']): void {

@@ -21,7 +21,7 @@ export const NO_REPORTER: Reporter = { identity: '', credential: '', audience: n
 /** A session's subscription to settings (one `live` call in the SDK), with its latest report. */
 export type Reader = ReaderReport & Reporter & { readonly leaseId: LeaseId; readonly readerId: number };
 
-export type ReadersReader = Pick<Readers, 'get' | 'prefixes' | 'inNamespace' | 'byView' | 'unitsOf'>;
+export type ReadersReader = Pick<Readers, 'size' | 'get' | 'prefixes' | 'inNamespace' | 'byView' | 'unitsOf'>;
 
 export function encodeReport(sink: ByteSink, report: ReaderReport): void {
   encodeNames(sink, report.prefixes);
