@@ -1,24 +1,25 @@
 import type { Quantity } from '../comparison/quantity.js';
 import type { ResultFile } from '../comparison/report/result-json.js';
-import { WORKLOAD_NAMES } from '../comparison/workload-names.js';
+import { WORKLOAD_NAMES, type Following } from '../comparison/workload-names.js';
 import { ROUND_KEYS } from '../comparison/workloads/leader-loss.js';
 
 export const DATA_FILE = 'docs/reference/benchmarks/results.json';
 export const LARGE_KEYS = 700_000;
 
+export type Origin = { readonly version: string; readonly commit: string; readonly command: string };
+
 /** The content of `DATA_FILE`. Each run records its machine and its settings. */
-export type PublishedData = {
-  readonly version: string;
-  readonly commit: string;
-  readonly command: string;
+export type PublishedData = Origin & {
   readonly hasJemalloc: boolean;
   readonly loopback: ResultFile;
   readonly delayed: ResultFile;
+  /** Can be measured without the rest. */
+  readonly replicas: Origin & { readonly run: ResultFile };
 };
 
 export type Figure = readonly [label: string, workload: string, quantity: Quantity];
 
-const { load, fleet, contended, leaderKilled, largeTakeover, idle, memory } = WORKLOAD_NAMES;
+const { load, fleet, contended, leaderKilled, largeTakeover, idle, memory, replicas, replicaOutage } = WORKLOAD_NAMES;
 
 const keysText = (count: number): string => `${count.toLocaleString('en-US')} keys`;
 
@@ -27,6 +28,16 @@ const LOCK_TIME: Figure = ['One lock pair, median', load('lock and unlock', 1), 
 const HANDOFFS: Figure = ['Handoffs a second, 32 waiters', contended, 'perSecond'];
 const PAUSE: Figure = [`Pause of writes, leader killed, ${keysText(ROUND_KEYS)}`, leaderKilled, 'gapMs'];
 const MEMORY: Figure = ['Memory of all servers under load', memory, 'memoryMiB'];
+
+export const CHANGE: Figure = ['A change reaches 1,000 replicas', replicas(1_000, 'setting'), 'lastReplicaMs'];
+export const OUTAGE: Figure = ['Until all replicas are current', replicaOutage, 'lastReplicaMs'];
+
+export const replicaFigures = (following: Following): readonly Figure[] =>
+  [100, 1_000].flatMap((count): Figure[] => [
+    [`A change reaches ${count.toLocaleString('en-US')} replicas`, replicas(count, following), 'lastReplicaMs'],
+    ["… servers' CPU for it", replicas(count, following), 'changeCpuMs'],
+    ["… servers' CPU at idle, of one core", replicas(count, following), 'cpuPercent'],
+  ]);
 
 /** The rows of each table. `publish` runs only the workloads that they need. */
 export const TABLES = {
@@ -47,4 +58,5 @@ export const TABLES = {
     ['… when new and idle', idle, 'memoryMiB'],
   ],
   delayed: [LOCK_TIME, HANDOFFS],
+  replicas: [...replicaFigures('setting'), ...replicaFigures('key'), OUTAGE],
 } as const satisfies Record<string, readonly Figure[]>;
