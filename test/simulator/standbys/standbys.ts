@@ -19,6 +19,8 @@ const UNAWARE_MS = 4_000;
 const MEAN_GAPS_MS = [1_500, 4_000, 8_000];
 /** It covers a machine that vanishes at the end of a long load, and a statement that waits for its timeout. */
 const SETTLE_MS = 40_000;
+/** The manual advises against several processes without a network. Their tries begin only after the first takeover. */
+const TRIALS_MS = 30_000;
 /** Longer than any silence or missing link that could still cause a takeover. */
 const STABLE_MS = 5_000;
 
@@ -174,6 +176,8 @@ export class Standbys {
       if (problem !== null) last = { atMs: world.nowMs, owner: database.owner, problem };
       return world.nowMs >= last.atMs + STABLE_MS;
     };
-    if (!(await this.platform.within(SETTLE_MS, isStable))) this.laws.broken('oneServes', last.problem);
+    const hasTrials = this.context.apartUntilMs === Infinity && this.platform.size > 1;
+    if (!(await this.platform.within(SETTLE_MS + (hasTrials ? TRIALS_MS : 0), isStable)))
+      this.laws.broken('oneServes', last.problem);
   }
 }
