@@ -44,7 +44,7 @@ it('shows members, traffic and the quota, and remembers the theme', async () => 
 it('folds the navigation into a menu on a phone', async () => {
   const ui = await Dashboard.open(`${cluster.url('n1')}/ui/`);
   await ui.page.setViewportSize({ width: 375, height: 667 });
-  expect((await ui.group('Leader').boundingBox())?.y).toBeLessThan(667 / 5);
+  expect((await ui.page.getByRole('region', { name: 'Problems' }).boundingBox())?.y).toBeLessThan(667 / 5);
   await ui.activateByKeyboard(ui.button('Menu'));
   await ui.expectAccessible();
   await ui.goTo('Locks');

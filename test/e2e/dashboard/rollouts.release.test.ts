@@ -63,7 +63,7 @@ it('lists instances, and shows which of them rejected a saved value', async () =
 
   await operator.config('payments').set('limits/max', 0);
   await ui.goTo('Configuration');
-  await ui.link('payments 1').click();
+  await ui.page.getByRole('link', { name: /^payments .*problem$/ }).click();
   await ui.shows('Read by 2 instances; 2 rejected an update');
   await ui.tab('Instances').click();
   await ui.expectRows('Readers', [
