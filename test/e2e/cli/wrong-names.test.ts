@@ -16,8 +16,10 @@ beforeAll(async () => {
   const config = client.config('shop');
   await config.setSchema('db/host', { type: 'string' });
   await config.set('limits/max', 1);
+  await config.set('pool', { size: 1, name: 'a' });
   before = (await config.set('db/host', 'old')).revision;
   await config.set('db/host', 'new');
+  await config.set('pool', { size: 2, name: 'a' });
   await client.lock('orders').acquire();
 });
 afterAll(async () => {
@@ -31,6 +33,9 @@ it.each([
   ['config rollback shop/db/ --to BEFORE --dry-run', 4, 'use shop/db/ with --prefix'],
   ['config rollback shop/db/ --to BEFORE --wait', 4, 'use shop/db/ with --prefix'],
   ['config rollback shop/db/ --to BEFORE --if-accepted --if-running', 4, 'use shop/db/ with --prefix'],
+  ['config rollback shop/pool/size --to BEFORE', 4, 'part of the setting shop/pool'],
+  ['config rollback shop/pool/ --to BEFORE', 4, 'part of the setting shop/pool'],
+  ['config rollback shop/pool/name --to BEFORE', 0, 'nothing was restored'],
   ['config rollback shop/limits --to BEFORE', 0, 'nothing was restored'],
   ['config rollback shop/db/hots --to BEFORE --strict', 0, 'nothing was restored'],
   ['config rollback shop/dv/ --to BEFORE --prefix', 0, 'nothing was restored'],
@@ -48,7 +53,8 @@ it.each([
   ['unlock shop', 4, 'is not held'],
   ['jobs orders --pause', 4, 'there is no job'],
 ])('%s exits with %i, says why, and changes no setting', async (line, code, message) => {
-  expect(await latchkey(line)).toMatchObject({ code, stderr: expect.stringContaining(message) });
+  const stdout = expect.not.stringContaining('as it was');
+  expect(await latchkey(line)).toMatchObject({ code, stdout, stderr: expect.stringContaining(message) });
   expect((await client.config('shop').history('db/host')).map(({ value }) => value)).toEqual(['old', 'new']);
 });
 

@@ -58,6 +58,37 @@ it('tells of every write that stores the value of a secret plainly under its key
   await fc.assert(check, { numRuns: 60 });
 });
 
+it('tells of every import of a revealed export into another namespace', async () => {
+  const story = fc.record({
+    secret: fc.constantFrom<[string, unknown]>(
+      ['db/password', PASSWORD],
+      ['apiKey', PASSWORD],
+      ['pin', 123_456],
+      ['smtp', { auth: { password: PASSWORD } }],
+    ),
+    format: fc.constantFrom('json', 'yaml', 'toml', 'env', 'properties'),
+    depth: fc.constantFrom({}, { depth: 1 }),
+  });
+  const check = fc.asyncProperty(story, async ({ secret: [key, value], format, depth }) => {
+    const source = newConfig();
+    await source.set(key, value, { secret: true });
+    const text = await source.export({ format, reveal: true });
+    const { notes } = await newConfig().import(text, {
+      format,
+      ...(format !== 'env' && format !== 'properties' && depth),
+    });
+    await source.delete(key);
+    expect(codesOf({ notes: notes ?? [] })).toContain('PLAIN_SECRET');
+  });
+  await fc.assert(check, { numRuns: 80 });
+});
+
+it('tells of a copy through the key-value command', async () => {
+  await newConfig().set('raw/token', PASSWORD, { secret: true });
+  const put = await runCli(cluster.endpoints, ['kv', 'put', 'config/copy/raw/token', JSON.stringify(PASSWORD)]);
+  expect(put).toMatchObject({ code: 0, stderr: expect.stringContaining('raw/token: plain text here') });
+});
+
 it('tells of a secret that moves into an object', async () => {
   const config = newConfig();
   await config.set('moved/password', PASSWORD, { secret: true });

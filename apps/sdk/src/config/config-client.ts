@@ -329,7 +329,7 @@ export class ConfigClient {
     };
   }
 
-  /** The namespace, or the entries under `prefix`, as the text of a file; JSON by default. */
+  /** The namespace, or the entries under `prefix`, as the text of a file; JSON by default. With `reveal`, nothing in it marks a secret, so an import elsewhere stores plain text. */
   async export(options: ExportOptions = {}): Promise<string> {
     const request = { format: 'json', ...CHECK.export(options ?? {}), op: 'configExport' } as const;
     return (await this.requests.call({ ...request, namespace: this.namespace })).text;

@@ -19,6 +19,7 @@ export {
   FLAG_FIELDS,
   hiddenSettings,
   isFolder,
+  spellingOf,
   isOverwritten,
   keysAbove,
   MergedLayers,

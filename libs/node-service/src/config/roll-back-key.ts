@@ -1,3 +1,4 @@
+import { keysAbove } from '@latchkey/config/jobs';
 import {
   InvalidRequest,
   parseRequest,
@@ -26,6 +27,7 @@ import { submit } from './planner/submit.js';
 import { isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
+import { fieldAt, isSame, type Value } from './sync/json-values.js';
 import { keysWithHistory } from '../kv/pages.js';
 import type { RunCall } from '../requests/handler.js';
 import { SecretKeys } from '../secrets/secret-fields.js';
@@ -102,7 +104,7 @@ export async function rollBackKey(
 
 /**
  * The notes for a key that exists neither now nor at the revision.
- * @throws WireError if keys below it have changed, because they would not be as they were
+ * @throws WireError if it names a field or a section that has changed, which would not be as it was
  */
 function* ofAbsentKey(
   reader: StateReader,
@@ -110,6 +112,21 @@ function* ofAbsentKey(
 ): Steps<readonly ConfigNote[]> {
   // A repeated request finds the key deleted by its first attempt.
   if (heldVersions(reader, toKey(settingKey(namespace, key))).some((each) => each.revision > revision)) return [];
+  for (const above of keysAbove(key)) {
+    const versions = reader.configHistory.versions(toKey(settingKey(namespace, above)));
+    const names = key
+      .slice(above.length + 1)
+      .split('/')
+      .filter(Boolean);
+    const partOf = (value: Value = null): Value => (names.length === 0 ? value : fieldAt(value, names));
+    const then = versions.findLast(({ modRevision }) => modRevision <= revision);
+    if (!isSame(partOf(then?.value), partOf(versions.at(-1)?.value)))
+      throw wireError(
+        'KEY_NOT_FOUND',
+        `${namespace}/${key} is part of the setting ${namespace}/${above}, so nothing was restored; roll back that setting`,
+      );
+    yield;
+  }
   const prefix = key.replace(/\/?$/, '/');
   for (const below of keysWithHistory(reader, settingKey(namespace, prefix))) {
     if ((reader.configHistory.versions(below).at(-1)?.modRevision ?? 0) > revision)

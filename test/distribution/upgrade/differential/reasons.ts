@@ -130,9 +130,11 @@ const SINCE_0_9: readonly Reason[] = [
       ),
   },
   {
-    why: 'The rollback of a changed section as a key fails, and writes nothing',
+    why: 'The rollback of a changed section or field as a key fails, and writes nothing',
     matches: (finding) =>
-      calls(finding, /rollback/) && says(finding, 'newer', /is a section, not a key/) && wroteNothing(finding, 'older'),
+      calls(finding, /rollback/) &&
+      says(finding, 'newer', /is a section, not a key|is part of the setting/) &&
+      wroteNothing(finding, 'older'),
   },
 ];
 

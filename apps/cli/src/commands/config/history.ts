@@ -86,6 +86,8 @@ function addRollback(parent: Command, output: Output): void {
           return writtenDiff(await config.rollbackAll({ ...target, ...scope }));
         const result = { key: scope.key, ...(await config.rollback(scope.key, target)) };
         const isPending = delivery.type === 'rollout' && delivery.isDetached;
+        if (result.notes?.some(({ code }) => code === 'NOTHING_TO_RESTORE'))
+          return { result, warnings: result.warnings, text: (note) => `${path} has nothing to restore (${note})` };
         const text = (note: string): string =>
           isPending
             ? `${path} goes back to revision ${to} (${note})`

@@ -1,5 +1,6 @@
 import { buffer } from 'node:stream/consumers';
 import { Option, type Command } from 'commander';
+import type { Warned } from '@latchkey/contracts';
 import type { KvEntry, PutOptions } from '@latchkey/sdk';
 import { withClient } from '../../client/with-client.js';
 import { keyNotFound, usageError } from '../../cli-error.js';
@@ -12,6 +13,7 @@ import {
   type ConsistencyFlag,
 } from '../arguments/consistency-flag.js';
 import { globalOptions } from '../arguments/global-options.js';
+import { remarkLines } from '../config/plan-text.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
 import { addKvTxnCommand } from './kv-txn.js';
 import { addKvWatchCommand } from './kv-watch.js';
@@ -80,7 +82,15 @@ function addPut(kv: Command, output: Output): void {
       const options = globalOptions(command);
       const bytes = value === '-' ? await buffer(process.stdin) : value;
       const conditions: PutOptions = flags;
-      const { revision } = await withClient(options, (latchkey) => latchkey.kv.put(key, bytes, conditions));
+      // The put of a setting has the notes of any other write.
+      const { revision, notes = [] }: Warned & { readonly revision: number } = await withClient(options, (latchkey) =>
+        latchkey.kv.put(key, bytes, conditions),
+      );
+      for (const line of remarkLines(
+        [],
+        notes.filter(({ code }) => code === 'PLAIN_SECRET'),
+      ))
+        output.note(line);
       if (options.json) output.json({ key, revision });
       else output.line(`revision ${revision}`);
     });

@@ -25,7 +25,10 @@ const isSecret = ({ value, secret }: Write): boolean => value !== null && (secre
 
 /** The copies that these writes make or leave in the history, and those of the secrets that they store. */
 export function* copiesAfterWrites(search: Search, writes: readonly Write[]): Steps<readonly ConfigNote[]> {
-  return [...(yield* namedCopies(search, writes)), ...(yield* plainSecrets(search, writes))];
+  const notes = yield* namedCopies(search, writes);
+  const noted = new Set(notes.flatMap(({ code, keys }) => (code === 'PLAIN_COPY' ? keys : [])));
+  const others = writes.filter(({ key }) => !noted.has(key));
+  return [...notes, ...(yield* plainSecrets(search, others))];
 }
 
 function* namedCopies(search: Search, writes: readonly Write[]): Steps<readonly ConfigNote[]> {
