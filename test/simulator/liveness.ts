@@ -1,6 +1,7 @@
 import type { NodeId } from '@latchkey/raft';
 import { BEHAVIOURS } from '@latchkey/state-machine';
 import type { Workload } from './clients/workload.js';
+import { bandwidthOf } from './faults/network-faults.js';
 import type { Operator } from './faults/operator.js';
 import { isJoint, isQuorum, isSameMembership, membersOf, voterSetsOf } from './invariants/quorum.js';
 import { freezeFaults, rewriteSettings, type Serving } from './liveness-topology.js';
@@ -41,6 +42,17 @@ export async function checkLiveness(world: World, workload: Workload, operator: 
   if (unanswered !== undefined) reportViolation(world, `${unanswered} was never answered`);
 }
 
+/** A snapshot needs 2 s for each chunk on a narrow link, where the manual promises no time. It must still end, to converge. */
+function awaitsNarrowSnapshot(
+  world: World,
+  leaders: readonly SimulatedNode[],
+  quorum: readonly SimulatedNode[],
+): boolean {
+  const peers = leaders.flatMap(({ incarnation }) => incarnation?.replica.status().progress ?? []);
+  const isAwaited = peers.some(({ peer, state }) => state === 'snapshot' && quorum.some(({ id }) => id === peer));
+  return isAwaited && bandwidthOf(world.plan, 'peers').bytesPerMs !== undefined;
+}
+
 async function checkQuorumServes(world: World, workload: Workload, { nodes: quorum, isCut }: Serving): Promise<void> {
   const allowedMs = world.plan.electionTimeoutMs * ELECTION_TIMEOUTS_ALLOWED + STORE_RELOAD_PAUSE_MS + RECONNECT_MS;
   const deadlineMs = world.nowMs + allowedMs;
@@ -69,7 +81,8 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   const probing = prober.writeAndRead();
   const probed = await settled(world, deadlineMs, probing);
   // The leader that was found above may have been one from the fault phase, which had lost its quorum already.
-  if (probed !== true && leaders().length === 0 && !isSomebodyElectable(world)) {
+  const isLeaderless = leaders().length === 0 && !isSomebodyElectable(world);
+  if (probed !== true && (isLeaderless || awaitsNarrowSnapshot(world, leaders(), quorum))) {
     void probing.then(() => prober.close());
     return world.trace.note(world.nowMs, null, 'liveness excused');
   }
