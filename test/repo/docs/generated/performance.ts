@@ -4,7 +4,10 @@ import type { ResultFile } from '../../../../tools/bench/src/comparison/report/r
 import { LOAD_TURN_MS } from '../../../../tools/bench/src/comparison/workload.js';
 import type { SystemName } from '../../../../tools/bench/src/peers/system.js';
 import {
+  CHANGE,
   DATA_FILE,
+  OUTAGE,
+  replicaFigures,
   TABLES,
   type Figure,
   type PublishedData,
@@ -26,7 +29,11 @@ const HEADLINE_SYSTEMS: readonly SystemName[] = ['latchkey', 'one-postgres', 'et
 const readData = (): PublishedData => JSON.parse(readSource(DATA_FILE));
 
 export function headline(data: PublishedData = readData()): string {
-  return `${figureTable(data.loopback, TABLES.headline, HEADLINE_SYSTEMS)}\n\n${origin(data)}`;
+  const { loopback, replicas } = data;
+  const [label, ...measure] = CHANGE;
+  const change: Figure = [replicas.version === data.version ? label : `${label} (on ${replicas.version})`, ...measure];
+  const run = { ...loopback, results: [...loopback.results, ...replicas.run.results] };
+  return `${figureTable(run, [...TABLES.headline, change], HEADLINE_SYSTEMS)}\n\n${origin(data)}`;
 }
 
 export function performanceSections(data: PublishedData = readData()): Record<string, string> {
@@ -34,6 +41,7 @@ export function performanceSections(data: PublishedData = readData()): Record<st
   const { roundTripMs, echoMs } = delayed.settings;
   return {
     loopback: `${origin(data)}\n\n${figureTable(loopback, TABLES.loopback)}`,
+    replicas: replicaSection(data),
     delayed: `With ${roundTripMs} ms added to each round trip, an echo over TCP took ${echoMs} ms.\n\n${figureTable(delayed, TABLES.delayed)}`,
     run: method(data),
   };
@@ -49,16 +57,35 @@ function figureTable(run: ResultFile, figures: readonly Figure[], wanted?: reado
   const systems = run.systems
     .filter(({ name }) => wanted?.includes(name) ?? true)
     .toSorted((one, other) => Number(other.isReplicated) - Number(one.isReplicated));
-  const rows = figures.map(([label, workload, quantity]) => {
-    const row = run.results.find((each) => each.workload === workload && each.quantity === quantity);
-    if (row === undefined && run.failures.length === 0) throw new Error(`${DATA_FILE} lacks "${label}"; measure again`);
-    return [label, ...systems.map(({ name }) => cell(quantity, row?.medians[name]) + spread(row?.spreads[name]))];
-  });
+  const rows = figures.map((figure) => [figure[0], ...systems.map(({ name }) => measured(run, figure, name))]);
   const headings = systems.map(
     ({ name, isReplicated }) => COLUMNS[name] + (isReplicated === false ? ' (not replicated)' : ''),
   );
   // The figures of a smoke test would mislead.
   return run.mode === 'quick' ? '' : table(['Measure', ...headings], rows);
+}
+
+function replicaSection({ replicas: { version, commit, run } }: PublishedData): string {
+  if (run.mode === 'quick') return '';
+  const watched = replicaFigures('key');
+  const rows = replicaFigures('setting').map((figure, at) => [
+    figure[0],
+    measured(run, figure, 'latchkey'),
+    measured(run, watched[at] ?? figure, 'latchkey'),
+    measured(run, figure, 'etcd'),
+    measured(run, figure, 'zookeeper'),
+  ]);
+  return [
+    `Measured on Latchkey ${version} at commit ${commit}, with three nodes and Node ${run.machine.node}.`,
+    table(['Measure', code('live'), code('kv.watch'), "etcd's watch", "ZooKeeper's watch"], rows),
+    `After the leader is killed under 1,000 replicas that each hold a lock, all are current again in ${measured(run, OUTAGE, 'latchkey')}, and on one Postgres in ${measured(run, OUTAGE, 'one-postgres')}.`,
+  ].join('\n\n');
+}
+
+function measured(run: ResultFile, [label, workload, quantity]: Figure, system: SystemName): string {
+  const row = run.results.find((each) => each.workload === workload && each.quantity === quantity);
+  if (row === undefined && run.failures.length === 0) throw new Error(`${DATA_FILE} lacks "${label}"; measure again`);
+  return cell(quantity, row?.medians[system]) + spread(row?.spreads[system]);
 }
 
 const spread = (percent = 0): string => (percent === 0 ? '' : ` ±${percent}%`);
@@ -70,9 +97,9 @@ function cell(quantity: Quantity, value: number | undefined): string {
   return `${formatValue(quantity, value)}${unit === '%' ? '' : ' '}${unit}`;
 }
 
-function method({ command, commit, hasJemalloc, loopback, delayed }: PublishedData): string {
+function method({ command, commit, hasJemalloc, loopback, delayed, replicas }: PublishedData): string {
   const { machine, settings, startedAt, systems, skipped } = loopback;
-  const runs = [loopback, delayed];
+  const runs = [loopback, delayed, replicas.run];
   const rounds = runs.flatMap(({ results }) => results).map((row) => row.rounds);
   const versions = systems.flatMap(({ name, version }) => {
     const program = new Map([
