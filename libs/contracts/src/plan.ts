@@ -42,6 +42,7 @@ export type ConfigWarning = {
  * - `SECRET_SKIPPED`: an import left out a key that a typo had made of a secret's name and value.
  * - `PLAIN_COPY`, `PLAIN_HISTORY`: a setting, or a past version of it, has a plain value that is named like a secret.
  * - `PLAIN_SECRET`: a new plain setting was a secret before, or copies one of another namespace.
+ * - `NOT_RESTORED`: the rollback of a key leaves changed keys below it, such as an object's secret field.
  * - `NOTHING_TO_RESTORE`: the name in a rollback has no setting, and had none at that revision.
  * - `EDIT_BREAKS_SCHEMA`: a sync keeps a hand edit that the file's schema refuses.
  * - `SCHEMA_NOT_STORED`: a sync checked a file against a schema that the cluster does not enforce.

@@ -35,7 +35,7 @@ it.each([
   ['config rollback shop/db/ --to BEFORE --if-accepted --if-running', 4, 'use shop/db/ with --prefix'],
   ['config rollback shop/pool/size --to BEFORE', 4, 'part of the setting shop/pool'],
   ['config rollback shop/pool/ --to BEFORE', 4, 'part of the setting shop/pool'],
-  ['config rollback shop/pool/name --to BEFORE', 0, 'nothing was restored'],
+  ['config rollback shop/pool/list/0 --to BEFORE', 4, 'part of the setting shop/pool'],
   ['config rollback shop/limits --to BEFORE', 0, 'nothing was restored'],
   ['config rollback shop/db/hots --to BEFORE --strict', 0, 'nothing was restored'],
   ['config rollback shop/dv/ --to BEFORE --prefix', 0, 'nothing was restored'],
@@ -56,6 +56,16 @@ it.each([
   const stdout = expect.not.stringContaining('as it was');
   expect(await latchkey(line)).toMatchObject({ code, stdout, stderr: expect.stringContaining(message) });
   expect((await client.config('shop').history('db/host')).map(({ value }) => value)).toEqual(['old', 'new']);
+});
+
+it('the rollback of a key names the changed keys below it, which it leaves', async () => {
+  const config = client.config('nested');
+  const { revision: toRevision } = await config.set('limits/max', 1);
+  await config.set('limits', { max: 2 }, { replace: true });
+  const { notes } = await config.rollback('limits', { toRevision });
+  expect(notes).toMatchObject([{ code: 'NOT_RESTORED', keys: ['limits/max'] }]);
+  await config.rollbackAll({ prefix: 'limits', toRevision });
+  expect(await config.getAll()).toMatchObject([{ key: 'limits/max', value: 1 }]);
 });
 
 it('the SDK refuses to roll back a section as a key, and has a note for an unknown name', async () => {

@@ -1,13 +1,11 @@
-import { keysAbove } from '@latchkey/config/jobs';
 import {
   InvalidRequest,
   parseRequest,
   type ConfigDiffResult,
-  type ConfigNote,
   type RequestOf,
   type ResultOf,
 } from '@latchkey/contracts';
-import { schedulerOf, type Steps } from '@latchkey/scheduler';
+import { schedulerOf } from '@latchkey/scheduler';
 import {
   BEHAVIOURS,
   isSecretValue,
@@ -22,13 +20,11 @@ import { errorOfRefused, usedBefore } from '../wire/recalled-outcome.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import { untilUndisturbed, type ConfigParts } from './config-parts.js';
-import { noteAbout } from './planner/warning-text.js';
 import { submit } from './planner/submit.js';
+import { rollbackNotes } from './rollback-notes.js';
 import { isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
-import { fieldAt, isSame, type Value } from './sync/json-values.js';
-import { keysWithHistory } from '../kv/pages.js';
 import type { RunCall } from '../requests/handler.js';
 import { SecretKeys } from '../secrets/secret-fields.js';
 
@@ -66,8 +62,7 @@ export async function rollBackKey(
   const value = target.get(request.key) ?? null;
   if (value === null && mustExist)
     throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${targetRevision}`);
-  const notes =
-    target.size + current.size > 0 ? [] : await schedulerOf(parts.clock).share(ofAbsentKey(reader, request));
+  const notes = await schedulerOf(parts.clock).share(rollbackNotes(reader, request, target.size + current.size === 0));
   const write = {
     ...fields,
     value,
@@ -100,43 +95,6 @@ export async function rollBackKey(
   const names = (name: string): boolean => name === request.key;
   const submission = { request, call, settings, changes, notes, command: submitted, store, names };
   return untilUndisturbed(() => submit(parts, submission));
-}
-
-/**
- * The notes for a key that exists neither now nor at the revision.
- * @throws WireError if it names a field or a section that has changed, which would not be as it was
- */
-function* ofAbsentKey(
-  reader: StateReader,
-  { namespace, key, toRevision: revision }: RequestOf<'configRollback'> & { readonly key: string },
-): Steps<readonly ConfigNote[]> {
-  // A repeated request finds the key deleted by its first attempt.
-  if (heldVersions(reader, toKey(settingKey(namespace, key))).some((each) => each.revision > revision)) return [];
-  for (const above of keysAbove(key)) {
-    const versions = reader.configHistory.versions(toKey(settingKey(namespace, above)));
-    const names = key
-      .slice(above.length + 1)
-      .split('/')
-      .filter(Boolean);
-    const partOf = (value: Value = null): Value => (names.length === 0 ? value : fieldAt(value, names));
-    const then = versions.findLast(({ modRevision }) => modRevision <= revision);
-    if (!isSame(partOf(then?.value), partOf(versions.at(-1)?.value)))
-      throw wireError(
-        'KEY_NOT_FOUND',
-        `${namespace}/${key} is part of the setting ${namespace}/${above}, so nothing was restored; roll back that setting`,
-      );
-    yield;
-  }
-  const prefix = key.replace(/\/?$/, '/');
-  for (const below of keysWithHistory(reader, settingKey(namespace, prefix))) {
-    if ((reader.configHistory.versions(below).at(-1)?.modRevision ?? 0) > revision)
-      throw wireError(
-        'KEY_NOT_FOUND',
-        `${namespace}/${key} is a section, not a key, so nothing was restored; use ${namespace}/${prefix} with --prefix (rollbackAll with prefix)`,
-      );
-    yield;
-  }
-  return noteAbout('NOTHING_TO_RESTORE', [key]);
 }
 
 /**

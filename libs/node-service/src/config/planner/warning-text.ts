@@ -55,6 +55,8 @@ const NOTES = {
     `${named}: keeps its value, and the object's field for it was not stored; to change it, write that key with --secret (secret: true)`,
   SECRET_SKIPPED: (named: string) =>
     `${named}: not imported, because its value has become a part of the key; write ": " between them`,
+  NOT_RESTORED: (named: string) =>
+    `${named}: has changed since that revision too, and stays as it is; --prefix (rollbackAll) restores the keys below as well`,
   NOTHING_TO_RESTORE: (named: string) =>
     `${named}: has no setting, and had none at that revision, so nothing was restored; check the name`,
   SECRET_ENDED: (named: string) => `${named}: changes from a secret to plain text`,
