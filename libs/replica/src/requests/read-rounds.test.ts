@@ -1,6 +1,7 @@
 import { logIndex, readId, term, type Term } from '@latchkey/raft';
 import { describe, expect, it } from 'vitest';
 import type { LeaderView } from '../leader-view.js';
+import { noLeader } from '../proposals/pending-proposals.js';
 import { ReadRounds } from './read-rounds.js';
 
 const RETRY_DELAY_MS = 10;
@@ -11,9 +12,9 @@ const FOLLOWING: LeaderView = { role: 'follower', term: term(3), leaderId: null 
 function setUp() {
   const rounds = new ReadRounds({ retryDelayMs: RETRY_DELAY_MS, maxWaiting: 3, firstReadId: 1 });
   const answers: string[] = [];
-  const join = (name: string, leaderTerm: Term | null = null): void =>
+  const join = (name: string, leaderTerm: Term | null = null, deadlineMs = DEADLINE_MS): void =>
     rounds.join({
-      deadlineMs: DEADLINE_MS,
+      deadlineMs,
       leaderTerm,
       resolve: (index) => answers.push(`${name} at ${index}`),
       reject: (error) => answers.push(`${name} ${error.code}`),
@@ -86,5 +87,84 @@ describe('read rounds, Raft thesis §6.4', () => {
     const { answers, join } = setUp();
     for (const name of ['a', 'b', 'c', 'd']) join(name);
     expect(answers).toEqual(['d OVERLOADED']);
+  });
+
+  it.each([
+    ['has stepped down in that term', { ...FOLLOWING, term: term(2) }],
+    ['leads in a later term', { ...LEADING, term: term(3) }],
+  ])('confirms no leadership of a node that %s, and keeps its reads', (_name, view) => {
+    const { rounds, answers, join } = setUp();
+    join('completed', term(2));
+    rounds.begin(0);
+    rounds.complete(readId(1), logIndex(4), view);
+    join('in flight', term(2));
+    join('read');
+    rounds.begin(0);
+    join('waiting', term(2));
+    rounds.leaderChanged(LEADING);
+    expect(answers).toEqual(['completed NO_LEADER']);
+    rounds.leaderChanged(view);
+    rounds.complete(readId(2), logIndex(5), view);
+    expect(answers.slice(1)).toEqual(['waiting NO_LEADER', 'in flight NO_LEADER', 'read at 5']);
+    expect(rounds.begin(0)).toBeNull();
+  });
+
+  it('serves each of several overlapping attempts by its own response only', () => {
+    const { rounds, answers, join } = setUp();
+    for (const name of ['a', 'b', 'c']) {
+      join(name);
+      rounds.begin(0, true);
+    }
+    rounds.complete(readId(2), logIndex(2), LEADING);
+    rounds.complete(readId(2), logIndex(2), LEADING);
+    rounds.fail(readId(2), 0);
+    rounds.complete(readId(1), logIndex(1), LEADING);
+    expect(answers).toEqual(['b at 2', 'a at 1']);
+    join('d');
+    expect(rounds.begin(0, true)).toBe(4);
+  });
+
+  it('asks again after the core was lost, and takes no response of the earlier run', () => {
+    const { rounds, answers, join } = setUp();
+    join('a');
+    rounds.begin(0);
+    join('b');
+    expect(rounds.nextDeadlineMs()).toBe(DEADLINE_MS);
+    rounds.coreLost();
+    rounds.complete(readId(1), logIndex(1), LEADING);
+    expect([rounds.nextDeadlineMs(), rounds.begin(0)]).toEqual([0, 2]);
+    rounds.complete(readId(2), logIndex(2), LEADING);
+    expect(answers).toEqual(['a at 2', 'b at 2']);
+  });
+
+  it('gives each caller its own deadline', () => {
+    const { rounds, answers, join } = setUp();
+    join('in flight', null, 30);
+    rounds.begin(0);
+    join('early', null, 10);
+    join('late', null, 20);
+    const deadlines = [9, 10, 20, 30].map((nowMs) => {
+      rounds.expire(nowMs);
+      return [rounds.nextDeadlineMs(), answers.splice(0).join()];
+    });
+    expect(deadlines).toEqual([
+      [10, ''],
+      [20, 'early NO_LEADER'],
+      [30, 'late NO_LEADER'],
+      [Infinity, 'in flight NO_LEADER'],
+    ]);
+  });
+
+  it('fails each caller once at a stop', () => {
+    const { rounds, answers, join } = setUp();
+    join('a');
+    rounds.begin(0);
+    join('b');
+    rounds.failAll(noLeader());
+    expect([answers, rounds.begin(0), rounds.nextDeadlineMs()]).toEqual([
+      ['a NO_LEADER', 'b NO_LEADER'],
+      null,
+      Infinity,
+    ]);
   });
 });
