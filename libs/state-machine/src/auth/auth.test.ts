@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AttachedKeys, NewClusterRows } from '../checkpoint/new-cluster-rows.js';
 import { raiseRevisions } from '../checkpoint/raise-revisions.js';
-import type { Command, CommandOrigin } from '../commands.js';
 import { key } from '../ids.js';
 import { PLAIN_TERMS } from '../locks/command-types.js';
 import { decodeMeta } from '../rows/section-rows.js';
@@ -22,61 +21,9 @@ import {
 } from '../test-support/commands.js';
 import { timedEnter } from '../test-support/lock-commands.js';
 import { restored, RowStore, rowsOf } from '../test-support/row-store.js';
-import { TestMachine } from '../test-support/test-machine.js';
+import { Cluster, grantsOn, issue, KEYED, revokeToken, role, session } from '../test-support/secured-machine.js';
 import { MAX_AUDIT_ENTRIES } from './audit-log.js';
-import { MAX_CREDENTIALS, type IssueCommand, type RoleCommand, type StoredGrant } from './command-types.js';
-
-const issue = (name: string, terms: Partial<IssueCommand> = {}): Command => ({
-  type: 'authIssue',
-  reason: 'create',
-  credential: `t:${name}`,
-  identity: name,
-  roles: [name],
-  ttlMs: 0,
-  node: '',
-  force: false,
-  ...terms,
-});
-const revokeToken = (name: string, force = false): Command => ({ type: 'authRevoke', credential: `t:${name}`, force });
-const role = (step: RoleCommand['step'], name: string, grants: readonly StoredGrant[] = []): Command => ({
-  type: 'authRole',
-  step,
-  name,
-  grants,
-  force: false,
-});
-const grantsOn = (name: string): StoredGrant[] => [
-  { permission: 'write', resource: 'key', name },
-  { permission: 'read', resource: 'key', name },
-  { permission: 'write', resource: 'config', name },
-  { permission: 'lock', resource: 'lock', name },
-];
-const session = (sequence: number, acknowledgedThrough = 0): CommandOrigin => ({
-  type: 'session',
-  leaseId: lease(1),
-  acknowledgedThrough,
-  sequences: [sequence],
-});
-const KEYED: CommandOrigin = { type: 'idempotencyKey', idempotencyKey: 'k'.repeat(128) };
-
-/** Has the identities `admin`, `a` and `b`; the latter two may use what is named after them. */
-class Cluster extends TestMachine {
-  enable(): this {
-    for (const name of ['a', 'b']) this.run(role('create', name, grantsOn(name)), issue(name));
-    this.run(issue('admin', { reason: 'enable' }));
-    return this;
-  }
-
-  /** The refusal code, or `ok`. */
-  as(token: string, command: Command, origin: CommandOrigin = { type: 'none' }): string {
-    const [outcome] = this.apply({ ...origin, credential: `t:${token}` }, [command]).outcomes;
-    return outcome?.type === 'refused' ? outcome.code : 'ok';
-  }
-
-  get position(): { index: number; term: number } {
-    return { index: this.state.lastApplied, term: this.term };
-  }
-}
+import { MAX_CREDENTIALS } from './command-types.js';
 
 describe('authorization in log order', () => {
   it('refuses an entry without a credential after enabling, but lets leases expire', () => {
