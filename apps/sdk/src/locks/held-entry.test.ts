@@ -1,0 +1,197 @@
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../test/support/virtual-clock.js';
+import type { KeptLease } from '../session/kept-lease.js';
+import { Sleeps } from '../waiting/sleeps.js';
+import { HeldEntry, type HeldEntryParts } from './held-entry.js';
+import { checkMaxHold, HoldLimit } from './hold-limit.js';
+
+const LOSS = new Error('the session was lost');
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** An entry that lists what it tells, in order. */
+function setUp(kind?: HeldEntryParts['kind']) {
+  const clock = new VirtualClock({ isForSdk: true });
+  clock.freeze(1_000);
+  const sleeps = new Sleeps(clock);
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  const lease = { id: 'lease', remainingMs: 5_000, isLive: true, loss: null as Error | null };
+  const told: string[] = [];
+  const entry: HeldEntry = new HeldEntry({
+    space: 'locks',
+    name: 'job',
+    kind,
+    lease: lease as KeptLease,
+    fencingToken: 7,
+    giveBack: async () => {
+      told.push('giveBack');
+      throw new Error('no leader');
+    },
+    lost: () => told.push('lost'),
+    releasedAfterLoss: () => told.push('releasedAfterLoss'),
+  });
+  const listen = (): void => {
+    entry.whenEnded((loss) => told.push(`ended ${loss === null ? 'by release' : 'by loss'}`));
+    entry.signal.addEventListener('abort', () => told.push(`aborted with ${entry.remainingMs} ms`));
+  };
+  const limit = (ms: number): HoldLimit => {
+    const added = new HoldLimit(ms, { clock, sleeps });
+    entry.limitTo(added);
+    return added;
+  };
+  return { clock, sleeps, warn, lease, told, entry, listen, limit };
+}
+
+const thrownBy = (entry: HeldEntry): unknown => {
+  try {
+    return entry.assertHeld();
+  } catch (error) {
+    return error;
+  }
+};
+
+describe('a held entry', () => {
+  it('tells its holder of a release before it is sent, and sends it once', async () => {
+    const { entry, told, listen, limit, sleeps } = setUp();
+    listen();
+    limit(9_000);
+    expect([entry.isReleased, entry.remainingMs, entry.index, entry.fencingToken, thrownBy(entry)]).toEqual([
+      false,
+      5_000,
+      -1,
+      7,
+      undefined,
+    ]);
+    const released = entry.release();
+    entry.lose(LOSS);
+    limit(9_000);
+    expect(entry.release()).toBe(released);
+    await expect(released).rejects.toThrow('no leader');
+    expect([told, entry.isReleased, sleeps.count]).toEqual([
+      ['ended by release', 'aborted with 0 ms', 'giveBack'],
+      true,
+      0,
+    ]);
+    expect([entry.signal.reason, thrownBy(entry)]).toMatchObject([
+      { code: 'LOCK_NOT_HELD' },
+      { code: 'LOCK_NOT_HELD' },
+    ]);
+  });
+
+  it('is released without any listener', async () => {
+    await expect(setUp().entry.release()).rejects.toThrow('no leader');
+  });
+
+  it('is released once by a listener of its own release', async () => {
+    const { entry, told } = setUp();
+    entry.whenEnded(() => void entry.release());
+    await entry.release().catch(() => undefined);
+    expect([told, entry.signal.aborted]).toEqual([['giveBack'], true]);
+  });
+
+  it.each(['lose', 'assertHeld', 'release'] as const)(
+    'hears of a lost lease in %s, and gives nothing back',
+    async (call) => {
+      const { entry, told, lease, listen, limit, sleeps } = setUp();
+      listen();
+      limit(9_000);
+      Object.assign(lease, { remainingMs: 0, isLive: false, loss: LOSS });
+      if (call === 'lose') entry.lose(LOSS);
+      if (call === 'assertHeld') expect(thrownBy(entry)).toBe(LOSS);
+      await Promise.all([entry.release(), entry.release()]);
+      expect(told).toEqual(['ended by loss', 'aborted with 0 ms', 'lost', 'releasedAfterLoss']);
+      expect([entry.signal.reason, entry.isReleased, sleeps.count]).toEqual([LOSS, false, 0]);
+    },
+  );
+
+  it('tells a late listener of a loss, although its lease lives', () => {
+    const { entry } = setUp();
+    const listener = vi.fn<(loss: Error | null) => void>();
+    entry.lose(LOSS);
+    entry.whenEnded(listener);
+    expect([listener.mock.calls, entry.signal.reason, thrownBy(entry), entry.remainingMs]).toEqual([
+      [[LOSS]],
+      LOSS,
+      LOSS,
+      0,
+    ]);
+  });
+
+  it('is not vouched for while its lease is unconfirmed, and is again afterwards', () => {
+    const { entry, lease } = setUp();
+    lease.remainingMs = 0;
+    expect(thrownBy(entry)).toMatchObject({
+      code: 'SESSION_LOST',
+      retry: 'safe',
+      details: { lease: 'lease', reason: 'unconfirmed' },
+    });
+    lease.isLive = false;
+    expect(thrownBy(entry)).toMatchObject({ code: 'LOCK_NOT_HELD' });
+    Object.assign(lease, { remainingMs: 1, isLive: true });
+    expect([thrownBy(entry), entry.signal.aborted]).toEqual([undefined, false]);
+  });
+
+  it('stays held when its holder is asked to stop', () => {
+    const { entry } = setUp();
+    entry.askToStop('shutdown');
+    expect([entry.signal.reason, thrownBy(entry)]).toEqual(['shutdown', undefined]);
+  });
+});
+
+describe('a limit on a hold', () => {
+  it('tells the holder before it frees the lock, at the earliest limit that is not cancelled', async () => {
+    const { entry, clock, told, warn, listen, limit } = setUp({ otherNames: ['other'] });
+    listen();
+    limit(3_000);
+    limit(1_000).cancel();
+    limit(4_000);
+    await clock.advance(2_999);
+    expect([entry.remainingMs, told]).toEqual([1, []]);
+    await clock.advance(1);
+    expect(entry.signal.aborted).toBe(true);
+    await entry.release();
+    expect([told, clock.armedTimerCount]).toEqual([['ended by loss', 'aborted with 0 ms', 'giveBack'], 0]);
+    expect(entry.signal.reason).toMatchObject({
+      message: expect.stringMatching(/^"job", "other" .* 3000$/),
+      details: { reason: 'maxHoldMs' },
+    });
+    expect(warn.mock.calls).toMatchObject([[expect.any(String), { code: 'LATCHKEY_MAX_HOLD' }]]);
+  });
+
+  it.each(['assertHeld', 'release'] as const)('is noticed by %s before a late timer', async (call) => {
+    const { entry, clock, told, limit } = setUp();
+    limit(1_000);
+    clock.freeze(2_000);
+    if (call === 'release') await entry.release();
+    expect([entry.remainingMs, thrownBy(entry), told]).toMatchObject([
+      0,
+      { message: expect.stringMatching(/^"job" was/) },
+      ['giveBack'],
+    ]);
+  });
+
+  it('sleeps in parts that a timer can take, and calls back only at the limit', async () => {
+    const { clock, sleeps } = setUp();
+    const [sleep, reached] = [vi.spyOn(sleeps, 'sleep'), vi.fn<() => void>()];
+    for (const ms of [2 ** 31, 2 ** 32]) new HoldLimit(ms, { clock, sleeps }).whenReached(reached);
+    await clock.advance(2 ** 31);
+    sleeps.close();
+    await clock.settle();
+    expect([Math.max(...sleep.mock.calls.map(([ms]) => ms)), reached.mock.calls.length]).toEqual([2 ** 31 - 1, 1]);
+  });
+
+  it('is forgotten once it is cancelled', () => {
+    const { entry, limit } = setUp();
+    const inner = limit(1_000);
+    inner.cancel();
+    limit(2_000);
+    const asked = vi.spyOn(inner, 'remainingMs', 'get');
+    expect([entry.remainingMs, asked.mock.calls]).toEqual([2_000, []]);
+  });
+
+  it('is a number above 0, or none', () => {
+    expect([undefined, Infinity, 0.5].map((given) => checkMaxHold('lock', given))).toEqual([undefined, undefined, 0.5]);
+    for (const given of [0, 'soon', null, true, [5]])
+      expect(() => checkMaxHold('lock', given)).toThrow(expect.objectContaining({ details: { field: 'maxHoldMs' } }));
+  });
+});
