@@ -3,9 +3,9 @@ import type { ClientRequest } from '@latchkey/contracts';
 import { Scheduler } from '@latchkey/scheduler';
 import { key } from '@latchkey/state-machine';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { CORES } from '../../../../../apps/sdk/src/client-internals.js';
-import type { RequestPort } from '../../../../../apps/sdk/src/requests/request-port.js';
-import { ServiceCluster } from '../../../../../test/support/service-cluster.js';
+import { CORES } from '../../../apps/sdk/src/client-internals.js';
+import type { RequestPort } from '../../../apps/sdk/src/requests/request-port.js';
+import { ServiceCluster } from '../../support/service-cluster.js';
 
 type Change = { readonly layer: 'first' | 'second'; readonly name: string } | 'a rival sync';
 
