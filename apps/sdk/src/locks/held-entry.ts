@@ -11,6 +11,8 @@ export type HeldEntryParts = {
   readonly kind: LockKindFields | undefined;
   readonly lease: KeptLease;
   readonly fencingToken: number;
+  /** Absent for the entry of a timed lock, behind which no caller waits in this client. */
+  readonly grantedAtMs?: number;
   readonly owner?: unknown;
   /** Removes the queue entry on the cluster. */
   readonly giveBack: (entry: HeldEntry) => Promise<void>;

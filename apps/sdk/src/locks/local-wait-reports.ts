@@ -4,6 +4,8 @@ import type { HeldEntry } from './held-entry.js';
 import { HELD_BY_JOBS } from './self-wait-warning.js';
 
 const CHECK_MS = 1_000;
+/** A younger hold is far from a problem, and its reports would use up the identity's request rate. */
+const MIN_AGE_MS = 10_000;
 /** Well within the minute for which a node remembers a report. */
 const REPEAT_MS = 20_000;
 
@@ -37,6 +39,7 @@ export class LocalWaitReports {
     if (holder?.parts.space !== 'locks' || HELD_BY_JOBS.has(holder)) return;
     const { clock, requests } = this.parts;
     const nowMs = clock.nowMs();
+    if (nowMs - (holder.parts.grantedAtMs ?? nowMs) < MIN_AGE_MS) return;
     if (nowMs - (this.#reportedAtMs.get(holder) ?? -Infinity) < intervalMs) return;
     this.#reportedAtMs.set(holder, nowMs);
     const { space, name, lease } = holder.parts;

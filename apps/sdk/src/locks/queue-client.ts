@@ -300,6 +300,7 @@ export class QueueClient {
       kind: request.kind,
       lease,
       fencingToken: grant.fencingToken,
+      grantedAtMs: this.nowMs(),
       owner: request.owner,
       giveBack: (given) => this.#giveBack(given, grant.guard),
       lost: (lostEntry) => {
