@@ -119,6 +119,8 @@ export class ServiceCluster {
     id: string,
     principal: Principal,
     request: ClientRequest,
+    /** Goes ahead of it in the same frame. */
+    first?: ClientRequest,
   ): { readonly error: Promise<ErrorBody | null>; readonly messages: readonly WatchMessage[] } {
     const messages: WatchMessage[] = [];
     const error = new Promise<ErrorBody | null>((resolve) => {
@@ -127,12 +129,23 @@ export class ServiceCluster {
           unsentBytes: 0,
           sizeOf: () => 1,
           scheduleFlush: (flush) => this.clock.defer(flush),
-          sendResponses: ([response]) => resolve(response?.[1] === 0 ? response[2] : null),
+          sendResponses: (responses) => {
+            for (const response of responses) if (response[0] === 2) resolve(response[1] === 0 ? response[2] : null);
+          },
           sendWatch: (entries) => void messages.push(...entries.map(([, { content }]) => content)),
         },
         principal,
       );
-      connection.receive({ session: null, acknowledgedThrough: 0, requests: [[1, request]] });
+      connection.receive({
+        session: null,
+        acknowledgedThrough: 0,
+        requests: first
+          ? [
+              [1, first],
+              [2, request],
+            ]
+          : [[2, request]],
+      });
     });
     return { error, messages };
   }

@@ -27,6 +27,9 @@ async function startFleet({ gathersRequests = true, count = REPLICAS, applyStepM
 describe('an idle fleet', () => {
   it('shares one round among its renewals and confirmations, and stays fresh', async () => {
     const { cluster, replicas } = await startFleet();
+    // A real client that only follows settings renews over its main connection. These have a second one from the start.
+    for (const { core } of replicas.map(({ client }) => Object(client)))
+      await cluster.settle(core.requests.call({ op: 'leaseKeepAlive', id: core.session.id }));
     const rounds = new Set<number>();
     cluster.network.loses = (_from, _to, sent) => {
       if (sent.type === 'raft' && sent.message.type === 'appendRequest') rounds.add(sent.message.confirmRound);
@@ -41,11 +44,24 @@ describe('an idle fleet', () => {
   });
 
   it('gets no confirmation from a leader that was cut off while the request waited', async () => {
-    const { cluster } = await startFleet({ count: 40 });
-    const { error } = cluster.send('n1', ADMIN, SERVICE_PROBE);
+    const { cluster, config } = await startFleet({ count: 40 });
+    const { instances } = await cluster.settle(config.status());
+    const { error } = cluster.send('n1', ADMIN, SERVICE_PROBE, { op: 'leaseKeepAlive', id: instances[0]?.lease ?? '' });
     await cluster.clock.advance(0);
     cluster.isolate('n1');
     expect(await cluster.settle(error)).toMatchObject({ code: 'UNAVAILABLE' });
+  });
+
+  it('delays neither the renewal nor the confirmation of an earlier SDK, which would look for another node', async () => {
+    const { cluster } = await startFleet({ count: 40 });
+    const [id, instance] = ['0000000000000abc', { name: 'old', host: 'a', pid: 1, version: '0.9.0', labels: {} }];
+    expect(await cluster.codes('n1', ADMIN, { op: 'leaseGrant', id, ttlMs: 10_000 })).toEqual(['ok']);
+    expect(await cluster.codes('n1', ADMIN, { op: 'instanceRegister', lease: id, instance })).toEqual(['ok']);
+    await cluster.clock.advance(1_000);
+    const renewal = { op: 'leaseKeepAlive', id } as const;
+    const errors = [cluster.send('n1', ADMIN, renewal).error, cluster.send('n1', ADMIN, SERVICE_PROBE, renewal).error];
+    const responses = await Promise.race([Promise.all(errors), cluster.clock.advance(0)]);
+    expect(responses).toMatchObject([null, { code: 'LEASE_NOT_FOUND' }]);
   });
 
   it('delays no renewal that a caller waits for', async () => {

@@ -35,9 +35,9 @@ export const LEASE_HANDLERS = {
   leaseAbandon: { needs: ownsLease, run: abandonLease },
   leaseKeepAlive: {
     needs: ownsLease,
-    respond: (parts, request) =>
+    respond: (parts, request, call) =>
       renewUnlessCutOff(parts.standbys, parts.reader.lease(leaseId(request.id))?.ttlMs, () =>
-        keepAlive(parts, request),
+        keepAlive(parts, request, call),
       ),
   },
   leaseRetime: { needs: ownsLease, run: retimeLease },
@@ -58,13 +58,18 @@ export const LEASE_HANDLERS = {
 export const remainingSince = (clock: Clock, sentAtMs: number, ttlMs: number): number =>
   Math.max(0, Math.floor(sentAtMs + ttlMs - clock.nowMs()));
 
+/** Those that have renewed a session of an SDK from 1.0 on. An earlier one opens a new connection when it finds a request pending. */
+const patientConnections = new WeakSet<Call['sink']>();
+
 async function keepAlive(
   { reader, leases, clock, readBarrier }: HandlerParts,
   request: RequestOf<'leaseKeepAlive'>,
+  { sink }: Call,
 ): Promise<ResultOf<'leaseKeepAlive'>> {
   const id = leaseId(request.id);
-  const isHeartbeat = request.holding === undefined && reader.instances.get(id) !== null;
-  const left = await (isHeartbeat ? leases.renewInBackground(id) : leases.renew(id));
+  const canWait = request.holding === undefined && reader.instances.get(id)?.version.startsWith('0.') === false;
+  if (canWait) patientConnections.add(sink);
+  const left = await (canWait ? leases.renewInBackground(id) : leases.renew(id));
   if (left === null) throw leaseNotFound();
   if (request.holding === undefined) return { revision: reader.revision, id, ...left };
   // This node may have applied neither the grant nor the loss of a token.
@@ -86,7 +91,7 @@ async function leaseInfo(
   call: Call,
 ): Promise<ResultOf<'leaseInfo'>> {
   const id = leaseId(request.id);
-  if (isProbe(request, reader)) await leases.awaitNextBatch();
+  if (patientConnections.has(call.sink) && isProbe(request, reader)) await leases.awaitNextBatch();
   await readBarrier();
   throwIfDenied(call.guard.denial());
   const ttlMs = reader.lease(id)?.ttlMs;
