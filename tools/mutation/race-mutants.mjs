@@ -67,4 +67,28 @@ export const RACE_MUTANTS = [
     replace: ')',
     tests: ['apps/sdk/src/once/expired-records.test.ts'],
   },
+  {
+    id: 'claim-stays-in-progress',
+    breaks: 'after an outage during its claim, a standby never claims again',
+    file: 'libs/node-service/src/standby/election.ts',
+    find: '    await this.refresh();\n    this.isClaiming = false;',
+    replace: '    if (!(await this.refresh())) return;\n    this.isClaiming = false;',
+    tests: ['libs/node-service/src/standby/election.test.ts'],
+  },
+  {
+    id: 'entry-cancels-token-expiry',
+    breaks: 'the watch of an expired token goes on after any write',
+    file: 'libs/node-service/src/auth/access-changes.ts',
+    find: '    const { auth } = this.reader;\n',
+    replace: '    const { auth } = this.reader;\n    this.timer?.cancel();\n',
+    tests: ['libs/node-service/src/auth/access-control.test.ts'],
+  },
+  {
+    id: 'sync-checked-at-newest-file',
+    breaks: 'a sync overwrites an edit that came between the comparisons of two files',
+    file: 'libs/node-service/src/config/sync/sync-folder.ts',
+    find: 'const checkedRevision = Math.min(...files',
+    replace: 'const checkedRevision = Math.max(...files',
+    tests: ['test/e2e/sync-laws/races.test.ts'],
+  },
 ];

@@ -9,21 +9,20 @@ import { ServiceCluster } from '../../support/service-cluster.js';
 
 type Change = { readonly layer: 'first' | 'second'; readonly name: string } | 'a rival sync';
 
-/** Stops the job of that number, counted from now, until `resume`. Each `await` of a sync is followed by a job. */
+/** Stops every job from that number on, counted from now, until `resume`. Each `await` of a sync is followed by a job. */
 function pauseAt(number: number) {
   const { run } = Scheduler.prototype;
-  const pause = { resume: null as (() => void) | null };
+  const paused: (() => void)[] = [];
   const spy = vi.spyOn(Scheduler.prototype, 'run');
   onTestFinished(() => spy.mockRestore());
   const reached = new Promise<void>((onReached) => {
     spy.mockImplementation(function (this: Scheduler, steps) {
       if (spy.mock.calls.length < number) return run.call(this, steps);
-      spy.mockRestore();
       onReached();
-      return new Promise<void>((resolve) => (pause.resume = resolve)).then(() => run.call(this, steps));
+      return new Promise<void>((resolve) => paused.push(resolve)).then(() => run.call(this, steps));
     });
   });
-  return Object.assign(pause, { reached });
+  return { reached, paused, admitOthers: () => spy.mockRestore() };
 }
 
 it.each<[Change, boolean, string]>([
@@ -40,7 +39,9 @@ it.each<[Change, boolean, string]>([
     const namespaces = ['first', 'second'].map((layer) => `${layer}${number}`);
     const plan = async (port: RequestPort, value: number): Promise<ClientRequest<'configFolderSync'>> => {
       const content = Buffer.from(`{"a": ${value}}`);
-      const files = namespaces.map((namespace) => ({
+      // Four files are compared at once, so a fifth is compared at a later revision.
+      const others = check ? [] : [1, 2, 3].map((each) => `other${each}-${number}`);
+      const files = [...namespaces, ...others].map((namespace) => ({
         namespace,
         fileName: 'a.json',
         format: 'json' as const,
@@ -56,13 +57,14 @@ it.each<[Change, boolean, string]>([
       (error: unknown) => String(Object(error).code),
     );
     await cluster.settle(Promise.race([result, pause.reached]));
-    if (pause.resume === null) break;
+    pause.admitOthers();
+    if (pause.paused.length === 0) break;
     if (change === 'a rival sync') await cluster.settle(other.call(await plan(other, 9)));
     else {
       const changes = [{ key: change.name, value: Buffer.from('9') }];
       await cluster.settle(other.call({ op: 'configChange', namespace: `${change.layer}${number}`, changes }));
     }
-    pause.resume();
+    for (const resume of pause.paused) resume();
     const code = await cluster.settle(result);
     const { reader } = cluster.at('n1').node.state;
     const values = namespaces.map((namespace) =>

@@ -256,6 +256,8 @@ describe('listeners', () => {
     const tokens = [1_200, 700, 1e6, 2e6].map((ttlMs) => ({ ttlMs, ...principalOf({ token: `${ttlMs}` }) }));
     apply(...tokens.map((token) => issue(token, 'app', token.ttlMs - 2)));
     apply(revoke(APP));
+    // As after any entry that changes no credential.
+    changes.check();
     const heard: unknown[] = [];
     access.onChange(() => heard.push([clock.nowMs(), tokens.filter((token) => access.denial(token) !== null).length]));
     await clock.advance(1_200);

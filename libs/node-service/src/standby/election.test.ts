@@ -71,6 +71,15 @@ describe('a claim', () => {
     expect([world.claim.mock.calls.length, world.route, world.host.fail.mock.calls]).toEqual([2, FORWARD, []]);
   });
 
+  it('is repeated after an outage that fails the following beat too', async () => {
+    const world = new ElectionWorld();
+    world.claim.mockImplementationOnce(() => Promise.reject((world.beatError = failure('unavailable'))));
+    await (await world.started()).clock.advance(500);
+    world.beatError = null;
+    await world.clock.advance(3_000);
+    expect([world.claim.mock.calls.length, world.election.state]).toEqual([2, 'loading']);
+  });
+
   it.each(['claim', 'beat', 'load'])('ends the process if the %s fails for good', async (step) => {
     const [world, error] = [new ElectionWorld(), failure(step === 'load' ? 'corrupt' : 'foreign')];
     if (step === 'claim') world.claim.mockRejectedValue(error);
