@@ -61,7 +61,8 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     dryRun: [{ value: true, needs: (requires) => requires.filter((each) => each !== 'write config') }],
     fileName: plain('app.json'),
     folder: plain('foreign-config/'),
-    'candidate force grouped isCut keysOnly layered mustExist prune reveal shutdown snapshot stayQueued': plain(true),
+    'candidate force grouped isCut keysOnly layered mustExist problemsFirst prune reveal shutdown snapshot stayQueued':
+      plain(true),
     format: plain('yaml'),
     'compare defaulted failure grants masked readers success unused': plain([]),
     historyId: plain('1'),

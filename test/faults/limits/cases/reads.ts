@@ -41,6 +41,7 @@ const STATUS_PATHS = [
   '/v1/status',
   '/v1/cluster',
   '/v1/members',
+  '/v1/problems',
   '/v1/auth',
   '/v1/browse/activity',
 ];
