@@ -230,7 +230,8 @@ it('stays valid and complete with odd names and garbage in the keys', { tags: ['
     status: 0,
     stderr: '',
   });
-  expect(input.match(/^latchkey_/gm)).toHaveLength(Object.keys(seriesOf(input)).length);
+  const distinct = new Set(input.match(/^latchkey_[^\n]*(?= \S+$)/gm));
+  expect(input.match(/^latchkey_/gm)).toHaveLength(distinct.size);
 });
 
 it('names troubled jobs first beyond its limit, and says when it cannot read them all', async () => {
