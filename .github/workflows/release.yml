@@ -1,9 +1,11 @@
-# Publishes a tagged version. docs/internals/releasing.md has the steps before and after, and the settings that this needs.
+# A pushed tag publishes its version. A run by hand is a rehearsal: it builds and checks the same things, and publishes nothing.
+# docs/internals/releasing.md has the checklist.
 name: Release
 
 on:
   push:
     tags: ['v[0-9]+.[0-9]+.[0-9]+']
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -12,58 +14,63 @@ env:
   REGISTRY: ${{ vars.CONTAINER_REGISTRY }}
   NPM_PACKAGE: ${{ vars.NPM_PACKAGE }}
   NPM_SDK_PACKAGE: ${{ vars.NPM_SDK_PACKAGE }}
+  REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
 
 defaults:
   run:
     shell: bash
 
 jobs:
-  tag:
+  plan:
     runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      pages: read
+    outputs:
+      version: ${{ steps.version.outputs.version }}
+      image: ${{ steps.names.outputs.image }}
+      charts: ${{ steps.names.outputs.charts }}
+      site: ${{ steps.pages.outputs.base_url }}
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: .ci/check-tag "$GITHUB_REF_NAME"
-      - name: Check that the registry is set
-        run: ': "${REGISTRY:?Set the repository variable CONTAINER_REGISTRY.}"'
+      - name: Check the version
+        id: version
+        run: |
+          tag="v$(node -p "require('./package.json').version")"
+          if [[ $GITHUB_REF_TYPE == tag ]]; then tag=$GITHUB_REF_NAME; fi
+          .ci/check-tag "$tag"
+          echo "version=${tag#v}" >> "$GITHUB_OUTPUT"
       - name: Check that the commit is on main
         run: |
           if ! git merge-base --is-ancestor HEAD origin/main; then
             echo "$GITHUB_REF_NAME is not on main." >&2
             exit 1
           fi
-
-  # It has the identity of the job `npm`, so it installs nothing.
-  names:
-    needs: tag
-    runs-on: ubuntu-24.04
-    environment: npm
-    permissions:
-      contents: read
-      id-token: write
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - run: node .ci/check-names.mjs "$(npm config get registry)" "${GITHUB_REF_NAME#v}"
+      # A registry accepts only lower-case names.
+      - name: Name the image and the chart
+        id: names
+        run: |
+          : "${REGISTRY:?Set the repository variable CONTAINER_REGISTRY.}"
+          echo "image=$REGISTRY/${GITHUB_REPOSITORY,,}" >> "$GITHUB_OUTPUT"
+          echo "charts=$REGISTRY/${GITHUB_REPOSITORY_OWNER,,}/charts" >> "$GITHUB_OUTPUT"
+      - uses: actions/configure-pages@v5
+        id: pages
 
   audit:
-    needs: tag
+    needs: plan
     uses: ./.github/workflows/audit.yml
 
-  # For a tag, this includes `npm run test:release`.
+  # For a tag and for a run by hand, this includes `npm run test:release`.
   ci:
-    needs: tag
+    needs: plan
     uses: ./.github/workflows/ci.yml
 
-  # Separate from publishing, so that no dependency runs in a job that has credentials for npm.
-  pack:
-    needs: tag
+  # Separate from publishing, so that no dependency runs in a job that has credentials.
+  build:
+    needs: plan
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
@@ -72,116 +79,124 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: npm ci
-      - run: npm run pack
-      - name: Give the packages their registry names
-        run: |
-          repository="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" version="${GITHUB_REF_NAME#v}"
-          .ci/rename-package "dist/packages/latchkey-$version.tgz" "$NPM_PACKAGE" "$repository" dist/publish/latchkey.tgz
-          .ci/rename-package "dist/packages/latchkey-sdk-$version.tgz" "$NPM_SDK_PACKAGE" "$repository" dist/publish/latchkey-sdk.tgz
+      - uses: azure/setup-helm@v4
+      - run: .ci/build-release
+        env:
+          IMAGE: ${{ needs.plan.outputs.image }}
+          CHARTS: ${{ needs.plan.outputs.charts }}
+          SITE_URL: ${{ needs.plan.outputs.site }}
       - uses: actions/upload-artifact@v4
         with:
           name: packages
-          path: dist/publish/*.tgz
+          path: dist/release/packages
           if-no-files-found: error
-
-  image:
-    needs: [names, ci, audit, pack]
-    runs-on: ubuntu-24.04
-    permissions:
-      contents: read
-      packages: write
-    steps:
-      - uses: actions/checkout@v5
+      - uses: actions/upload-artifact@v4
         with:
-          persist-credentials: false
-      # A registry accepts only lower-case names.
-      - run: echo "IMAGE=$REGISTRY/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}" >> "$GITHUB_ENV"
-      - run: docker build --tag "$IMAGE" --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
-      - name: Check the version in the image
-        run: docker run --rm "$IMAGE" latchkey --version | grep -Fw "${GITHUB_REF_NAME#v}"
-      - name: Push the image
-        run: |
-          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
-          docker push "$IMAGE"
-        env:
-          TOKEN: ${{ github.token }}
-
-  chart:
-    needs: image
-    runs-on: ubuntu-24.04
-    permissions:
-      contents: read
-      packages: write
-    steps:
-      - uses: actions/checkout@v5
+          name: chart
+          path: dist/release/chart
+          if-no-files-found: error
+      - uses: actions/upload-pages-artifact@v3
         with:
-          persist-credentials: false
-      - uses: azure/setup-helm@v4
-      - name: Package the chart with the published image as its default
-        run: |
-          image="$REGISTRY/${GITHUB_REPOSITORY,,}"
-          sed -i -e '/^  # Required: the image/d' -e "s|^  repository: ''$|  repository: $image|" deploy/helm/latchkey/values.yaml
-          helm package deploy/helm/latchkey --destination dist/chart
-          helm show values dist/chart/*.tgz | grep -Fx "  repository: $image"
-      - name: Push the chart
-        run: |
-          helm registry login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
-          helm push dist/chart/*.tgz "oci://$REGISTRY/${GITHUB_REPOSITORY_OWNER,,}/charts"
-        env:
-          TOKEN: ${{ github.token }}
+          path: dist/release/site
+          # The default of one day would not outlast a failed job that is repeated later.
+          retention-days: 30
 
-  # npm never accepts a version twice, so this comes late, and each package has a job that can be repeated alone.
-  npm:
-    needs: chart
+  # Each image is built and checked on its own kind of processor.
+  build-image:
+    needs: plan
     strategy:
       fail-fast: false
       matrix:
-        tarball: [latchkey, latchkey-sdk]
-    runs-on: ubuntu-24.04
-    environment: npm
-    permissions:
-      id-token: write
+        include:
+          - { arch: amd64, runner: ubuntu-24.04 }
+          - { arch: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    env:
+      ARCH: ${{ matrix.arch }}
+      VERSION: ${{ needs.plan.outputs.version }}
+      TAG: ${{ needs.plan.outputs.image }}:${{ needs.plan.outputs.version }}-${{ matrix.arch }}
+      SITE_URL: ${{ needs.plan.outputs.site }}
     steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # With an attestation the image would be a list, which `docker manifest` cannot put into another.
+      - run: >-
+          docker build --platform "linux/$ARCH" --provenance=false --tag "$TAG"
+          --label "org.opencontainers.image.source=$REPOSITORY_URL"
+          --label "org.opencontainers.image.version=$VERSION"
+          --label "org.opencontainers.image.documentation=$SITE_URL/operate/one-postgres.html#in-containers" .
+      - run: .ci/check-image "$TAG" "$VERSION"
+      - run: docker save --output "$ARCH.tar" "$TAG"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: image-${{ matrix.arch }}
+          path: ${{ matrix.arch }}.tar
+          if-no-files-found: error
+
+  rehearse-npm:
+    if: github.event_name != 'push'
+    needs: build
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
       - uses: actions/setup-node@v5
         with:
           node-version: 24
       - uses: actions/download-artifact@v4
         with:
           name: packages
-      # Trusted publishing: npm 11.5.1 or later exchanges the job's identity for a token.
-      - run: npm publish "./$TARBALL.tgz" --access public --provenance
-        env:
-          TARBALL: ${{ matrix.tarball }}
+      - run: for name in "$NPM_PACKAGE" "$NPM_SDK_PACKAGE"; do .ci/check-npm-name "$name" "$REPOSITORY_URL"; done
+      - run: for tarball in latchkey latchkey-sdk; do .ci/publish-package "$tarball.tgz" --dry-run; done
 
-  # After npm, so that the site never describes a version that cannot be installed.
-  site:
-    needs: npm
+  image:
+    if: github.event_name == 'push'
+    needs: [plan, ci, audit, build, build-image]
     runs-on: ubuntu-24.04
     permissions:
-      contents: read
-      pages: read
+      packages: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v4
         with:
-          persist-credentials: false
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 24
-      - uses: actions/configure-pages@v5
-        id: pages
-      - run: npm ci
-      - run: npm run docs:build
+          pattern: image-*
+          merge-multiple: true
+      - name: Push the images under one name
+        run: |
+          docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          for arch in amd64 arm64; do
+            docker load --input "$arch.tar"
+            docker push "$TAG-$arch"
+          done
+          docker manifest create "$TAG" "$TAG-amd64" "$TAG-arm64"
+          docker manifest push "$TAG"
         env:
-          # Without a domain of its own, a site is served below /<repository>/.
-          DOCS_BASE: ${{ steps.pages.outputs.base_path }}/
-          DOCS_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.ref_name }}/
-      - uses: actions/upload-pages-artifact@v3
-        with:
-          path: dist/site
+          TAG: ${{ needs.plan.outputs.image }}:${{ needs.plan.outputs.version }}
+          TOKEN: ${{ github.token }}
 
-  deploy-site:
-    needs: site
+  chart:
+    if: github.event_name == 'push'
+    needs: [plan, image]
+    runs-on: ubuntu-24.04
+    permissions:
+      packages: write
+    steps:
+      - uses: azure/setup-helm@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: chart
+      - name: Push the chart
+        run: |
+          helm registry login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          helm push latchkey-*.tgz "oci://$CHARTS"
+        env:
+          CHARTS: ${{ needs.plan.outputs.charts }}
+          TOKEN: ${{ github.token }}
+
+  site:
+    if: github.event_name == 'push'
+    needs: chart
     runs-on: ubuntu-24.04
     permissions:
       pages: write
@@ -192,3 +207,31 @@ jobs:
     steps:
       - uses: actions/deploy-pages@v4
         id: deployment
+
+  # Last, because npm never accepts a version twice, and so that its refusal blocks nothing. Each package has a job that can be repeated alone.
+  npm:
+    if: github.event_name == 'push'
+    needs: site
+    strategy:
+      fail-fast: false
+      matrix:
+        tarball: [latchkey, latchkey-sdk]
+    runs-on: ubuntu-24.04
+    environment: npm
+    permissions:
+      contents: read
+      id-token: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+      # Trusted publishing: npm 11.5.1 or later exchanges the job's identity for a token.
+      - run: .ci/publish-package "$TARBALL.tgz" --provenance
+        env:
+          TARBALL: ${{ matrix.tarball }}

@@ -3,7 +3,7 @@ import type { CodeBlock } from '../documents.js';
 
 const ATTRIBUTES = ['file', 'terminal', 'exit', 'tested', 'needs'] as const;
 /** What the test machine lacks. A block that needs one of these is the only kind that no test runs. */
-const NEEDS = ['docker', 'kubernetes', 'systemd', 'checkout'];
+const NEEDS = ['docker', 'kubernetes', 'systemd', 'checkout', 'release'];
 
 export type Block = CodeBlock & {
   readonly language: string;
