@@ -1,4 +1,4 @@
-// Reads the manual's index, and builds the sidebar and the top bar from it.
+// Reads an index, and builds a sidebar and the top bar from it.
 import { posix } from 'node:path';
 import type { DefaultTheme } from 'vitepress';
 import { INDEX, routeOf } from './pages.js';
@@ -15,7 +15,7 @@ export type Entry = {
 const FORM = '"- [Title](path.md): what it covers"';
 
 /** Returns the list items under `## Part` and `### Group` headings, in their order. */
-export function parseIndex(markdown: string): Entry[] {
+export function parseIndex(markdown: string, index: string = INDEX): Entry[] {
   const entries: Entry[] = [];
   let part: string | undefined;
   let group: string | undefined;
@@ -25,10 +25,10 @@ export function parseIndex(markdown: string): Entry[] {
     if (line.startsWith('### ')) group = line.slice('### '.length);
     if (part === undefined || !line.startsWith('- ')) continue;
     const [, title, link, summary = ''] = /^- \[([^\]]+)\]\(([^)#]+\.md)\)(?:: (.*))?$/.exec(line) ?? [];
-    if (title === undefined || link === undefined) throw new Error(`${INDEX}: "${line}" must have the form ${FORM}`);
-    entries.push({ part, group, title, path: posix.join(posix.dirname(INDEX), link), summary });
+    if (title === undefined || link === undefined) throw new Error(`${index}: "${line}" must have the form ${FORM}`);
+    entries.push({ part, group, title, path: posix.join(posix.dirname(index), link), summary });
   }
-  if (entries.length === 0) throw new Error(`${INDEX} lists no pages. Add ${FORM} under a "## Part" heading.`);
+  if (entries.length === 0) throw new Error(`${index} lists no pages. Add ${FORM} under a "## Part" heading.`);
   return entries;
 }
 

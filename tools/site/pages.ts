@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 export const INDEX = 'docs/README.md';
+export const CONTRIBUTORS_INDEX = 'docs/internals/README.md';
 
 /** The manual, and the files and folders that it links to. */
 const PUBLISHED = ['docs', 'apps', 'deploy', 'examples', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'];

@@ -2,16 +2,17 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DefaultTheme, UserConfig } from 'vitepress';
-import { parseIndex, sidebarOf, topBarOf } from './contents.js';
+import { type Entry, parseIndex, sidebarOf, topBarOf } from './contents.js';
 import { deadLinks } from './dead-links.js';
 import { links, type LinkOptions } from './links.js';
 import { codeBlocks, plainText, tables } from './markdown.js';
-import { anchorOf, INDEX, ROOT, sitePathOf, unpublished } from './pages.js';
+import { anchorOf, CONTRIBUTORS_INDEX, INDEX, ROOT, sitePathOf, unpublished } from './pages.js';
 import { longQueries, searchOptions } from './search.js';
 
 export function siteConfig(variables: NodeJS.ProcessEnv): UserConfig<DefaultTheme.Config> {
   const linkOptions = linkOptionsOf(variables);
-  const entries = parseIndex(readFileSync(join(ROOT, INDEX), 'utf8'));
+  const [manual, internals] = [entriesOf(INDEX), entriesOf(CONTRIBUTORS_INDEX)];
+  const entries = [...manual, ...internals];
   const logo = `data:image/svg+xml;base64,${readFileSync(join(ROOT, 'apps/dashboard/src/logo.svg'), 'base64')}`;
   return {
     title: 'Latchkey',
@@ -34,8 +35,8 @@ export function siteConfig(variables: NodeJS.ProcessEnv): UserConfig<DefaultThem
     },
     themeConfig: {
       logo,
-      nav: topBarOf(entries),
-      sidebar: sidebarOf(entries),
+      nav: topBarOf(manual),
+      sidebar: { '/': sidebarOf(manual), '/internals/': sidebarOf(internals) },
       outline: [2, 3],
       search: { provider: 'local', options: searchOptions(entries) },
     },
@@ -57,6 +58,8 @@ export function siteConfig(variables: NodeJS.ProcessEnv): UserConfig<DefaultThem
     },
   };
 }
+
+const entriesOf = (index: string): Entry[] => parseIndex(readFileSync(join(ROOT, index), 'utf8'), index);
 
 function linkOptionsOf(variables: NodeJS.ProcessEnv): LinkOptions {
   const path = variables['DOCS_BASE'] ?? '';

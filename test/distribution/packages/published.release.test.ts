@@ -56,7 +56,7 @@ beforeAll(async () => {
   await checkout.run('.ci/build-release', [], { ...NAMES, ...certificates });
   await checkout.write({ 'dist/release/package.json': '{}', 'dist/release/.npmrc': registry.npmrc });
   for (const file of Object.values(TARBALLS)) await publish(new PackageProject(built()), built('packages', file));
-}, INSTALL_TIMEOUT_MS);
+}, 2 * INSTALL_TIMEOUT_MS);
 
 afterAll(async () => {
   registry[Symbol.dispose]();

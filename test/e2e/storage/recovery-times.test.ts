@@ -5,7 +5,7 @@ import { createStores } from '../../../apps/server/src/node/adapters.js';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';
 import { ServiceCluster } from '../../support/service-cluster.js';
 
-// The times of docs/operate/database-failures.md, in virtual time and with a server's default timeouts.
+// The times of docs/operate/failures.md, in virtual time and with a server's default timeouts.
 // The database-failures* tests cause the same failures in Postgres.
 const STALL_MS = 3_000;
 const ABANDON_MS = 6_000;

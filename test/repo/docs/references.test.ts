@@ -24,7 +24,8 @@ describe('the documentation', () => {
   });
 
   it('has every page in one of its parts, and linked from its index', () => {
-    const index = readSource('docs/README.md');
+    const internals = readSource('docs/internals/README.md').replaceAll('](', '](internals/');
+    const index = readSource('docs/README.md') + internals;
     const pages = FILES.flatMap((path) => /^docs\/(?!README|internals\/decisions\/)(.*\.md)$/.exec(path)?.[1] ?? []);
     expect(pages).toContain('start/tutorial.md');
     expect(pages.filter((page) => !/^(start|guide|recipes|operate|reference|internals)\//.test(page))).toEqual([]);

@@ -62,7 +62,7 @@ export const FIXES_0_6 = [
   {
     id: 'workflow-runs-the-pull-request',
     breaks: 'unreviewed code runs with a token',
-    file: 'docs/guide/configuration/git.md',
+    file: 'docs/operate/settings-workflow.md',
     find: 'pull_request_target: {',
     replace: 'pull_request: {',
     tests: ['test/repo/docs/settings-workflow.test.ts'],

@@ -2,6 +2,9 @@ import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { parse } from 'yaml';
+import { readSource } from '../../rules/source-files.js';
+import { codeBlocks } from '../documents.js';
+import { parseBlock } from './block.js';
 import type { PageRun } from './page-run.js';
 import { testPages } from './pages.js';
 
@@ -18,8 +21,12 @@ const HISTORY = `
   git add settings unreviewed.mjs && git commit -qm 'Lower the limit'
   git switch -q main && echo new > settings/.note && git commit -qam Continue`;
 
-/** Runs the `git` and `latchkey` commands of each job in the page's workflow, with the token of the job's environment. */
+const WORKFLOW_PAGE = 'docs/operate/settings-workflow.md';
+
+/** Goes on with the workflow's page, and runs the `git` and `latchkey` commands of each job, with the token of the job's environment. */
 async function runsTheWorkflow(run: PageRun): Promise<void> {
+  for (const block of codeBlocks({ path: WORKFLOW_PAGE, text: readSource(WORKFLOW_PAGE) }, /.*/))
+    await run.step(parseBlock(block));
   const read = (path: string): string => readFileSync(join(run.folder, path), 'utf8');
   const workflow = parse(read('.github/workflows/settings.yml'));
   expect(Object.keys(workflow.on)).toEqual(['pull_request_target', 'push', 'schedule']);

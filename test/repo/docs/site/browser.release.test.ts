@@ -197,6 +197,14 @@ describe('the site of the manual', { tags: ['chromium'] }, () => {
     }
   });
 
+  it("keeps the contributors' pages out of the manual's sidebar, and gives them their own", async () => {
+    const page = await open('');
+    expect(await page.locator('.VPSidebar a[href*="/internals/"]').count()).toBe(0);
+    await page.locator(`.vp-doc a[href="${BASE}internals/"]`).click();
+    await expectAt(page, 'internals/');
+    await followSidebar(page, 'docs/internals/releasing.md');
+  });
+
   it('follows a link to an anchor of another page, and goes back', async () => {
     const page = await open(`${ERRORS}#lock_not_held`);
     await expectAt(page, `${ERRORS}#lock_not_held`);
