@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { leaseId, type LeaseChange } from '@latchkey/state-machine';
 import { NO_LEADER } from './test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { BUSY_RENEWALS, LeaseClient, type LeaseClientOptions } from './lease-client.js';
+import { BUSY_RENEWALS, LeaseClient, MAX_GATHER_MS, type LeaseClientOptions } from './lease-client.js';
 import { MAX_LEASES_PER_QUESTION } from './lessor-handler.js';
 import type { RenewAnswer } from './lessor.js';
 import { remainingMsOf } from './remaining-ms.js';
@@ -302,5 +302,44 @@ describe('queries for the remaining time', () => {
     applied.add(LEASE).add(OTHER);
     const [times] = await Promise.all([client.askRemainingOfAll(manyIds(20)), clock.advance(TTL_MS)]);
     expect([...times.values()]).toEqual([TTL_MS, TTL_MS - JOURNEY_MS, ...Array(15).fill(0)]);
+  });
+});
+
+describe('the background requests', () => {
+  function worldOf(options: Partial<LeaseClientOptions>) {
+    const made = world((ids) => ids.map(() => full), options);
+    made.applied.add(LEASE).add(PATIENT);
+    return made;
+  }
+
+  it.each([{}, { isFleet: () => false }])('of a small cluster wait for nothing', async (options) => {
+    const { clock, client, sizes } = worldOf(options);
+    await client.awaitNextBatch();
+    const renewal = client.renewInBackground(LEASE);
+    await clock.advance(0);
+    expect(sizes()).toEqual([1]);
+    await clock.advance(JOURNEY_MS);
+    expect(await renewal).toEqual({ ttlMs: TTL_MS, remainingMs: TTL_MS - JOURNEY_MS });
+  });
+
+  it('of a fleet share the next request to the leader, and its reads go on after that', async () => {
+    const { clock, client, sizes } = worldOf({ isFleet: () => true });
+    const askedBeforeRead: number[][] = [];
+    void client.awaitNextBatch().then(() => askedBeforeRead.push(sizes()));
+    void client.renewInBackground(PATIENT);
+    await clock.advance(1);
+    void client.renewInBackground(LEASE);
+    await clock.advance(GATHER_MS - 1);
+    expect([sizes(), askedBeforeRead]).toEqual([[], []]);
+    await clock.advance(1);
+    expect(askedBeforeRead).toEqual([[2]]);
+  });
+
+  it('of a fleet go on within a limit if no renewal comes', async () => {
+    const { clock, client } = worldOf({ isFleet: () => true });
+    const startMs = clock.nowMs();
+    const waitedMs = client.awaitNextBatch().then(() => clock.nowMs() - startMs);
+    await clock.advance(2 * MAX_GATHER_MS);
+    expect(await waitedMs).toBe(MAX_GATHER_MS);
   });
 });

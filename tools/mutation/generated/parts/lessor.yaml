@@ -27,6 +27,10 @@ accepted:
     - speed: Only schedules the same send again.
       mutants:
         - 'sendAtMs >= this.sendAtMs → sendAtMs > this.sendAtMs'
+    - speed: Only spares a deferred call that has nothing to do.
+      mutants:
+        - probes.length > 0 → true
+        - probes.length > 0 → probes.length >= 0
   libs/node-service/src/lessor/lessor.ts:
     - speed: Only skips an empty loop.
       mutants:

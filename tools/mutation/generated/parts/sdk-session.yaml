@@ -14,6 +14,9 @@ accepted:
         - '[] → ["Stryker was here"] (2)'
         - '[] → ["Stryker was here"] (3)'
   apps/sdk/src/session/heartbeat-starter.ts:
+    - speed: A renewal that is due exactly then still goes out on time, in a frame of its own.
+      mutants:
+        - dueMs <= this.parts.clock.nowMs() + withinMs → dueMs < this.parts.clock.nowMs() + withinMs
     - equivalent: Only `close` clears the field, and it cancels this timer.
       mutants:
         - 'this.#deferred?.isRenewing → this.#deferred.isRenewing (2)'
