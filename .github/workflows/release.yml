@@ -56,7 +56,7 @@ jobs:
           : "${REGISTRY:?Set the repository variable CONTAINER_REGISTRY.}"
           echo "image=$REGISTRY/${GITHUB_REPOSITORY,,}" >> "$GITHUB_OUTPUT"
           echo "charts=$REGISTRY/${GITHUB_REPOSITORY_OWNER,,}/charts" >> "$GITHUB_OUTPUT"
-      - uses: actions/configure-pages@v5
+      - uses: actions/configure-pages@v6
         id: pages
 
   audit:
@@ -85,17 +85,17 @@ jobs:
           IMAGE: ${{ needs.plan.outputs.image }}
           CHARTS: ${{ needs.plan.outputs.charts }}
           SITE_URL: ${{ needs.plan.outputs.site }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: dist/release/packages
           if-no-files-found: error
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: chart
           path: dist/release/chart
           if-no-files-found: error
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: dist/release/site
           # The default of one day would not outlast a failed job that is repeated later.
@@ -128,7 +128,7 @@ jobs:
           --label "org.opencontainers.image.documentation=$SITE_URL/operate/one-postgres.html#in-containers" .
       - run: .ci/check-image "$TAG" "$VERSION"
       - run: docker save --output "$ARCH.tar" "$TAG"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-${{ matrix.arch }}
           path: ${{ matrix.arch }}.tar
@@ -145,7 +145,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packages
       - run: for name in "$NPM_PACKAGE" "$NPM_SDK_PACKAGE"; do .ci/check-npm-name "$name" "$REPOSITORY_URL"; done
@@ -158,7 +158,7 @@ jobs:
     permissions:
       packages: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: image-*
           merge-multiple: true
@@ -183,7 +183,7 @@ jobs:
       packages: write
     steps:
       - uses: azure/setup-helm@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: chart
       - name: Push the chart
@@ -205,7 +205,7 @@ jobs:
       name: github-pages
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@v5
         id: deployment
 
   # Last, because npm never accepts a version twice, and so that its refusal blocks nothing. Each package has a job that can be repeated alone.
@@ -228,7 +228,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packages
       # Trusted publishing: npm 11.5.1 or later exchanges the job's identity for a token.

@@ -5,6 +5,8 @@ import { readNames } from './names.mjs';
 
 const ALTERNATIVES = /^<!-- checkout -->\n(?:(?!^<!-- checkout -->$).)*?^<!-- release\n(.*?)^-->\n/gms;
 const MARKER = /^<!-- (checkout|release)\b/m;
+/** With the release's own version, a command that only changes a value would also upgrade an older cluster. */
+const INSTALLED_VERSION = '"${INSTALLED_VERSION:?see helm list}"';
 const CHART_FOLDER = 'deploy/helm/latchkey';
 
 const names = readNames();
@@ -37,7 +39,7 @@ function releasedPage(path, text) {
   const fill = (_, name) => values[name] ?? fail(`${path}: %${name}% is no name of a release`);
   const released = text
     .replace(ALTERNATIVES, (_, alternative) => alternative.replace(/%([A-Z_]+)%/g, fill))
-    .replace(/^(helm \w+ latchkey) deploy\/helm\/latchkey/gm, `$1 ${chart} --version ${names.VERSION}`);
+    .replace(/^(helm \w+ latchkey) deploy\/helm\/latchkey/gm, `$1 ${chart} --version ${INSTALLED_VERSION}`);
   return MARKER.test(released) ? fail(`${path}: a marker "checkout" or "release" lacks its partner`) : released;
 }
 

@@ -81,6 +81,16 @@ describe('tools/release/insert-names.mjs', { tags: ['posix'] }, () => {
     expect(new Set(left)).toEqual(new Set(['docs/reference/performance.md', 'docs/start/install.md']));
   });
 
+  it('names the version of the chart only where the reader installs or upgrades', () => {
+    const { version } = JSON.parse(readSource('package.json'));
+    const commands = insertNames().files.flatMap(({ text }) => text.match(/^helm .* oci:(.*\\\n)*.*/gm) ?? []);
+    expect(commands.length).toBeGreaterThan(5);
+    expect(commands.filter((command) => !command.includes('--version "${INSTALLED_VERSION:?'))).toEqual([
+      expect.stringContaining(`--version ${version} \\\n  -f values.yaml --set image.tag=${version}`),
+      expect.stringMatching(`^helm install .* --version ${version}`),
+    ]);
+  });
+
   it.each([
     [{ NPM_PACKAGE: '' }, 'Set NPM_PACKAGE to an npm name that you own'],
     [{ NPM_SDK_PACKAGE: '@example/client@1' }, 'Set NPM_SDK_PACKAGE'],
