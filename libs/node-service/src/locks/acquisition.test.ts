@@ -1,90 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { errorBody, type AcquireResult, type ErrorBody } from '@latchkey/contracts';
+import { errorBody } from '@latchkey/contracts';
 import { atOnce } from '@latchkey/scheduler';
-import { leaseId, type Command, type LeaseId } from '@latchkey/state-machine';
-import { commandOf } from '../requests/handlers.js';
-import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
-import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { Acquisition } from './acquisition.js';
-import { LockView } from './lock-view.js';
-import { QueueTimes } from './queue-times.js';
-import { Waiters } from './waiters.js';
+import { NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
+import { codeOf, HOLDER, NAME, WAIT_MS, WAITER, world } from './test-support/lock-world.js';
 
-const HOLDER = leaseId('0000000000000001');
-const WAITER = leaseId('0000000000000002');
-const NAME = 'orders/42';
-const WAIT_MS = 500;
 const LONG_OUTAGE_MS = 10_000;
-
-type Answer = { readonly granted: AcquireResult } | { readonly failed: ErrorBody };
-
-function world() {
-  const clock = new VirtualClock();
-  const log = new LocalLog();
-  const waiters = new Waiters();
-  const times = new QueueTimes();
-  const view = new LockView(log.machine, times, clock);
-  let isAway = false;
-  log.onApply((result, proposedAtMs) => {
-    if (isAway) return;
-    times.applied(result, proposedAtMs);
-    waiters.applied(result);
-  });
-  /** The state jumps to what `happening` makes of it: nobody here hears of the entries. */
-  const jump = (happening: () => void) => {
-    isAway = true;
-    happening();
-    isAway = false;
-    times.replaced(log.machine);
-    atOnce(waiters.recheckAll());
-  };
-  for (const id of [HOLDER, WAITER]) log.apply([{ type: 'leaseGrant', leaseId: id, ttlMs: 60_000 }]);
-  const parts = {
-    clock,
-    reader: log.machine,
-    waiters,
-    view,
-    propose: (commands: readonly Command[]) => log.propose(commands),
-    remainingMs: () => 777,
-  };
-  /** Its command is still on its way. */
-  const begin = (lease: LeaseId, waitMs?: number) => {
-    const answers: Answer[] = [];
-    const request = {
-      op: 'acquire',
-      space: 'locks',
-      name: NAME,
-      lease,
-      owner: { job: lease },
-      ...(waitMs === undefined ? {} : { waitMs }),
-    } as const;
-    const acquisition = new Acquisition(parts, request, {
-      denial: () => null,
-      may: () => true,
-      propose: (commands) => parts.propose(commands),
-      granted: (granted) => answers.push({ granted }),
-      failed: (failed) => answers.push({ failed }),
-    });
-    return { acquisition, answers, enter: () => log.apply([commandOf(request, () => lease)]).outcomes };
-  };
-  /** @param meanwhile happens after the lease has its place, and before the request hears of it */
-  const acquire = (lease: LeaseId, waitMs?: number, meanwhile?: () => void) => {
-    const { acquisition, answers, enter } = begin(lease, waitMs);
-    const [outcome] = enter();
-    meanwhile?.();
-    if (outcome !== undefined) acquisition.entered(outcome);
-    return { acquisition, answers };
-  };
-  const release = (lease: LeaseId) =>
-    log.apply([{ type: 'queueLeave', space: 'locks', name: NAME, leaseId: lease, onlyIfWaiting: false }]);
-  /** As a request does that was given up: perhaps by way of another node, and long ago. */
-  const leave = (lease: LeaseId) =>
-    log.apply([{ type: 'queueLeave', space: 'locks', name: NAME, leaseId: lease, onlyIfWaiting: true }]);
-  return { clock, log, waiters, view, begin, acquire, release, leave, jump };
-}
-
-const codeOf = (answers: readonly Answer[]) =>
-  answers.map((answer) => ('failed' in answer ? answer.failed.code : 'granted'));
 
 describe('acquiring a lock', () => {
   it('that is free answers at once, with a token and what is left of the lease', () => {
