@@ -1,0 +1,309 @@
+import { MAX_WAIT_MS } from '@latchkey/contracts';
+import { describe, expect, it, vi } from 'vitest';
+import { ClientClosedError, SessionLostError } from '../errors/latchkey-error.js';
+import { REQUEST_TIMEOUT_MS, track } from '../test-support/client-world.js';
+import { refused } from '../test-support/lease-world.js';
+import { QueueWorld } from '../test-support/queue-world.js';
+import type { EntryTrace } from './entry-request.js';
+import { WATCH_ROUND_MS } from './entry-watches.js';
+import { HoldAttempts } from './timed/hold-attempts.js';
+
+const KIND = { caller: 'c1' };
+const TARGET = { space: 'locks', name: 'a' } as const;
+const LAST_WORD = { session: 'lease 1', deadlineMs: Infinity, afterAllEarlier: true };
+
+describe('a grant', () => {
+  it('is asked for under the session, with the wait that is left at each repeat', async () => {
+    const world = new QueueWorld();
+    await world.pass(500);
+    const outcome = await world.ask({ waitMs: 3_000, owner: 'ann' });
+    const { request, options } = world.requests.last('acquire');
+    expect(request).toEqual({ op: 'acquire', ...TARGET, lease: 'lease 1', waitMs: 3_000, owner: 'ann' });
+    expect(options).toMatchObject({ session: 'lease 1', deadlineMs: 4_500 });
+    expect([options?.refresh?.(1_500), world.queues.waitingCount]).toEqual([{ ...request, waitMs: 2_000 }, 1]);
+    await world.grant();
+    expect(outcome.value).toMatchObject({ fencingToken: 7, parts: { ...TARGET, owner: 'ann', grantedAtMs: 500 } });
+    expect([[...world.queues.held], world.queues.heldCount, world.queues.waitingCount]).toEqual([
+      [outcome.value],
+      1,
+      0,
+    ]);
+  });
+
+  it('of a plain lock costs no timer, during the wait or afterwards', async () => {
+    const world = new QueueWorld();
+    await world.ask();
+    expect(world.clock.armedTimerCount).toBe(0);
+    await world.grant();
+    expect(world.clock.armedTimerCount).toBe(0);
+  });
+
+  it.each([
+    [undefined, Infinity],
+    [0, REQUEST_TIMEOUT_MS],
+    [Number.NaN, REQUEST_TIMEOUT_MS],
+    [1, 2_000],
+  ])('with waitMs %d may take %d ms', (waitMs, deadlineMs) => {
+    expect(new QueueWorld().queues.deadlineMs(waitMs)).toBe(deadlineMs);
+  });
+
+  it('that arrives after the loss of its session is not used, and its entry is removed', async () => {
+    const world = new QueueWorld();
+    const outcome = await world.ask();
+    const first = world.session;
+    first.lose('a stall');
+    await world.grant();
+    expect([outcome.state, world.requests.last('acquire').options?.session]).toEqual(['pending', 'lease 2']);
+    expect(world.releaseAbandoned.mock.calls).toEqual([[first, { op: 'release', ...TARGET, lease: 'lease 1' }]]);
+  });
+
+  it('that arrives after its eviction is not used', async () => {
+    const world = new QueueWorld();
+    world.queues.evictions.connected();
+    await world.hold({ name: 'other' }, 3);
+    const outcome = await world.ask();
+    await world.requests.respond('watchEvictions', { revision: 7, fencingTokens: [3] });
+    await world.grant(7);
+    expect(outcome.state).toBe('pending');
+    await world.grant(8);
+    expect([outcome.value, world.requests.open]).toMatchObject([{ fencingToken: 8 }, []]);
+  });
+
+  it.each([
+    [undefined, false],
+    [KIND, false],
+    [{ ...KIND, lockDelayMs: 5 }, true],
+  ])('of the kind %j has a delay that neither a lost session nor a late release skips: %s', async (kind, hasDelay) => {
+    const world = new QueueWorld();
+    (await world.newSession()).mayHaveLockDelay = false;
+    const entry = await world.hold({ kind });
+    world.session.lose('a stall');
+    await entry.release();
+    expect([world.session.mayHaveLockDelay, world.releaseAbandoned.mock.calls.length]).toEqual([
+      hasDelay,
+      hasDelay ? 0 : 1,
+    ]);
+  });
+});
+
+describe('a held entry', () => {
+  it('is lost with its own session, and no other', async () => {
+    const world = new QueueWorld();
+    const first = await world.hold();
+    await world.newSession();
+    world.sessions.reverse();
+    const second = await world.hold({ name: 'b' });
+    world.session.lose('a stall');
+    expect([first.signal.reason, [...world.queues.held]]).toEqual([world.session.loss, [second]]);
+    expect(world.queues.isEntryInUse(TARGET)).toBe(false);
+    world.queues.close();
+    expect(second.signal.reason).toBeInstanceOf(ClientClosedError);
+  });
+
+  it('is checked by a read, for as long as the node pushes no evictions', async () => {
+    const world = new QueueWorld();
+    const { requests, queues } = world;
+    queues.evictions.connected();
+    const first = await world.hold();
+    await requests.respond('watchEvictions', refused('INVALID_ARGUMENT'));
+    await world.pass(2 * WATCH_ROUND_MS);
+    await requests.respond('get', { record: null });
+    const second = await world.hold();
+    await world.pass(2 * WATCH_ROUND_MS);
+    await requests.respond('get', { record: null });
+    expect([first.signal.aborted, second.signal.aborted]).toEqual([true, true]);
+    await world.hold();
+    queues.evictions.connected();
+    await requests.respond('watchEvictions', { revision: 7, fencingTokens: [7] });
+    await world.pass(2 * WATCH_ROUND_MS);
+    expect(requests.open).toEqual([]);
+  });
+});
+
+describe('a refused acquire', () => {
+  it.each([
+    [new SessionLostError('lost'), 'lease 2'],
+    [refused('LEASE_NOT_FOUND'), 'lease 2'],
+    [Object.assign(refused('LOCK_NOT_HELD'), { retry: 'safe' }), 'lease 1'],
+  ])('queues again after %s, under %s', async (error, session) => {
+    const world = new QueueWorld();
+    const outcome = await world.ask();
+    await world.requests.respond('acquire', error);
+    expect([outcome.state, world.requests.open]).toEqual(['pending', ['acquire']]);
+    expect(world.requests.last('acquire').options?.session).toBe(session);
+  });
+
+  it.each(['LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'DEADLOCK', 'INVALID_ARGUMENT'] as const)(
+    'has no entry to remove after %s',
+    async (code) => {
+      const world = new QueueWorld();
+      const outcome = await world.ask({ waitMs: MAX_WAIT_MS });
+      await world.requests.respond('acquire', refused(code, { holder: { lease: 'lease 1' } }));
+      expect([outcome.value, world.requests.open, world.queues.isEntryInUse(TARGET)]).toMatchObject([
+        { code },
+        [],
+        false,
+      ]);
+      expect(String(outcome.value).includes('this client')).toBe(code.startsWith('LOCK'));
+    },
+  );
+
+  it.each([
+    ['OUTCOME_UNKNOWN', { code: 'UNAVAILABLE', cause: { code: 'OUTCOME_UNKNOWN' } }],
+    ['UNAVAILABLE', { message: 'UNAVAILABLE says the fake' }],
+    ['LOCK_NOT_HELD', { code: 'LOCK_NOT_HELD' }],
+  ] as const)('removes its entry after %s, before the next caller asks', async (code, expected) => {
+    const world = new QueueWorld();
+    const outcome = await world.ask({ waitMs: 2 * MAX_WAIT_MS });
+    await world.ask();
+    await world.requests.respond('acquire', refused(code));
+    expect([outcome.value, world.requests.open]).toMatchObject([expected, ['release']]);
+    expect(world.requests.last('release').options).toEqual(LAST_WORD);
+    await world.requests.respond('release');
+    expect(world.requests.open).toEqual(['acquire']);
+  });
+
+  it('goes on waiting for longer than a node accepts, until its own time is over', async () => {
+    const world = new QueueWorld();
+    const outcome = await world.ask({ waitMs: MAX_WAIT_MS + 1 });
+    for (const [ms, state] of [[MAX_WAIT_MS, 'pending'] as const, [1, 'rejected'] as const]) {
+      world.clock.freeze(ms);
+      await world.requests.respond('acquire', refused('LOCK_WAIT_TIMEOUT'));
+      expect(outcome.state).toBe(state);
+    }
+  });
+
+  it.each([
+    ['0.1.0', { code: 'UPGRADE_REQUIRED', cause: { code: 'INVALID_ARGUMENT' } }],
+    ['0.2.0', { code: 'INVALID_ARGUMENT' }],
+  ])('of another kind says whether a node of %s is too old', async (version, expected) => {
+    const world = new QueueWorld();
+    const outcome = await world.ask({ kind: KIND });
+    await world.requests.respond('acquire', refused('INVALID_ARGUMENT'));
+    await world.requests.respond('status', { version });
+    expect(outcome.value).toMatchObject(expected);
+  });
+
+  it.each([
+    [false, 'acquire'],
+    [true, 'release'],
+  ])('whose trace context was refused, if given up: %s, is followed by a(n) %s', async (isGivenUp, op) => {
+    const [world, abort] = [new QueueWorld(), new AbortController()];
+    const trace: EntryTrace = { traceparent: 't', asked: vi.fn(), granted: vi.fn(), failed: () => true };
+    await world.ask({ trace, signal: abort.signal });
+    if (isGivenUp) abort.abort();
+    await world.requests.respond('acquire', refused('INVALID_ARGUMENT'));
+    expect(world.requests.open).toEqual([op]);
+  });
+});
+
+describe('a caller that gives up', () => {
+  it.each([
+    [refused('CANCELLED'), ['release']],
+    [Object.assign(refused('LOCK_NOT_HELD'), { retry: 'safe' }), ['release']],
+    [{ fencingToken: 7 }, ['release']],
+    [refused('LEASE_NOT_FOUND'), []],
+  ])('cancels its request, and leaves no entry after %s', async (response, open) => {
+    const [world, abort] = [new QueueWorld(), new AbortController()];
+    await world.ask({ signal: abort.signal });
+    expect(world.requests.last('acquire').isCancelled).toBe(false);
+    abort.abort();
+    expect(world.requests.last('acquire').isCancelled).toBe(true);
+    await world.requests.respond('acquire', response);
+    expect([world.requests.open, world.sessions.length, world.queues.heldCount]).toEqual([open, 1, 0]);
+  });
+
+  it('while its request is made cancels that too', async () => {
+    const [world, abort] = [new QueueWorld(), new AbortController()];
+    const trace: EntryTrace = { traceparent: 't', asked: () => abort.abort(), granted: vi.fn(), failed: () => false };
+    await world.ask({ trace, signal: abort.signal });
+    expect(world.requests.last('acquire').isCancelled).toBe(true);
+  });
+
+  it('while it waits for a session asks for nothing', async () => {
+    const [world, abort] = [new QueueWorld(), new AbortController()];
+    const asking = world.ask({ signal: abort.signal });
+    abort.abort();
+    await asking;
+    expect([world.requests.sent, world.queues.isEntryInUse(TARGET)]).toEqual([[], false]);
+  });
+});
+
+describe('a release', () => {
+  it.each([
+    [{}, 'resolved', ['acquire']],
+    [refused('LOCK_NOT_HELD'), 'resolved', ['acquire']],
+    [refused('OUTCOME_UNKNOWN'), 'rejected', ['release']],
+  ])('lets the next caller ask only when the entry is gone (%s)', async (response, state, open) => {
+    const world = new QueueWorld();
+    const entry = await world.hold();
+    await world.ask();
+    const released = track(entry.release());
+    await world.pass();
+    expect([world.requests.open, world.queues.heldCount]).toEqual([['release'], 0]);
+    expect(world.requests.last('release').options).toEqual({ session: 'lease 1' });
+    await world.requests.respond('release', response);
+    expect([released.state, world.requests.open]).toEqual([state, open]);
+  });
+
+  it('sends nothing if the session is lost while the signal is heard', async () => {
+    const world = new QueueWorld();
+    const entry = await world.hold();
+    entry.signal.addEventListener('abort', () => world.session.lose('a stall'));
+    void entry.release();
+    expect([world.requests.open, world.queues.isEntryInUse(TARGET)]).toEqual([[], false]);
+  });
+
+  it.each([
+    ['LOCK_NOT_HELD', undefined, true],
+    ['PERMISSION_DENIED', undefined, false],
+    ['PERMISSION_DENIED', KIND, false],
+    ['INVALID_ARGUMENT', undefined, false],
+    ['INVALID_ARGUMENT', KIND, true],
+  ] as const)('whose repeat is refused with %s, of the kind %j, keeps the session: %s', async (code, kind, isLive) => {
+    const world = new QueueWorld();
+    track((await world.hold({ kind })).release());
+    await world.requests.respond('release', refused('UNAVAILABLE'));
+    await world.requests.respond('release', refused(code));
+    expect([world.session.isLive, world.queues.isEntryInUse(TARGET)]).toEqual([isLive, false]);
+  });
+
+  it('is repeated for an abandoned lease if the session was lost meanwhile', async () => {
+    const world = new QueueWorld();
+    track((await world.hold()).release());
+    world.session.lose('a stall');
+    await world.requests.respond('release', refused('UNAVAILABLE'));
+    expect([world.requests.open, world.releaseAbandoned.mock.calls.length]).toEqual([[], 1]);
+  });
+});
+
+describe('the acquire of a timed hold', () => {
+  async function timed() {
+    const [world, discard] = [new QueueWorld(), vi.fn<(id: string) => void>()];
+    let count = 0;
+    const attempts = new HoldAttempts({ clock: world.clock, newLeaseId: () => `hold ${(count += 1)}`, discard });
+    return { world, discard, outcome: await world.ask({ kind: KIND, attempts }) };
+  }
+
+  it.each([{ fencingToken: 7 }, refused('LEASE_EXISTS')])(
+    'asks under a new id until a hold starts (%#)',
+    async (first) => {
+      const { world, outcome } = await timed();
+      await world.requests.respond('acquire', first);
+      expect([outcome.state, world.requests.last('acquire').request]).toMatchObject(['pending', { holdId: 'hold 2' }]);
+      await world.requests.respond('acquire', { fencingToken: 7, holdId: 'hold 2' });
+      expect([outcome.value, world.queues.heldCount]).toMatchObject([{ fencingToken: 7 }, 0]);
+    },
+  );
+
+  it.each([
+    [{ fencingToken: 7 }, ['release']],
+    [refused('LEASE_EXISTS'), ['release']],
+    [refused('LEASE_NOT_FOUND'), []],
+  ])('gives back an entry whose hold cannot start (%#)', async (first, open) => {
+    const { world } = await timed();
+    await world.requests.respond('acquire', first);
+    await world.requests.respond('acquire', refused('PERMISSION_DENIED'));
+    expect([world.requests.open, world.releaseAbandoned.mock.calls.length]).toEqual([open, 1]);
+  });
+});
