@@ -1,0 +1,249 @@
+import { describe, expect, it } from 'vitest';
+import { canaryCandidate, LiveWorld, stateOf, type Settings } from '../../test-support/live-world.js';
+import { openPromise } from '../../test-support/manual-requests.js';
+import type { CanaryCandidate } from '../readers/reader.js';
+import { DEFAULT_HOOK_TIMEOUT_MS } from './hooks.js';
+
+function store(world: LiveWorld, revision: number, text: string, isWrite = true): Promise<string> {
+  void world.value.offerStored(stateOf(revision, text), isWrite);
+  return world.seen();
+}
+
+function overlay(world: LiveWorld, text: string, candidates: CanaryCandidate[], stored = stateOf(1, 'a')) {
+  void world.value.offerOverlay(stored, { state: stateOf(stored.revision, text), candidates });
+  return world.seen();
+}
+
+async function canary() {
+  const [world, candidate] = [new LiveWorld(), canaryCandidate('x')];
+  expect(await overlay(world, 'x', [candidate])).toBe('apply x, show x');
+  return { world, candidate };
+}
+
+describe('stored settings', () => {
+  it('are applied before they are shown, one state after the other', async () => {
+    const [world, slow] = [new LiveWorld(), openPromise()];
+    world.apply.mockReturnValueOnce(slow.promise);
+    expect([await store(world, 2, 'b'), await store(world, 3, 'c'), world.text]).toEqual(['apply b', '', 'a']);
+    slow.resolve();
+    await world.value.idle;
+    expect(world.text).toBe('c');
+    expect([await world.seen(), world.standing]).toEqual(['show b, accept 2, apply c, show c, accept 3', [3, 3, null]]);
+  });
+
+  it.each([
+    [true, true, 'apply a, show a, accept 2'],
+    [true, false, ''],
+    [false, false, 'apply a, show a, accept 2'],
+  ])(
+    'that equal those of the cluster (%s) are used anew only after a write (%s)',
+    async (isFromCluster, isWrite, seen) => {
+      const world = new LiveWorld(isFromCluster);
+      const { value } = world.value.current;
+      expect([await store(world, 2, 'a', isWrite), world.standing]).toEqual([seen, [2, 2, null]]);
+      expect([world.value.current.revision, world.value.current.value === value]).toEqual([2, seen === '']);
+      expect(world.validate).toHaveBeenCalledTimes(seen === '' ? 0 : 1);
+    },
+  );
+
+  it('that differ are used although no write was seen', async () => {
+    expect(await store(new LiveWorld(), 2, 'b', false)).toBe('apply b, show b, accept 2');
+  });
+
+  it.each([
+    ['bad', 'failed', 'bad is invalid'],
+    ['b', 'apply b, failed, apply a', 'apply failed: b is broken'],
+  ])(
+    'that fail (%s) leave the last valid value, and only a write gets them another try',
+    async (text, seen, reason) => {
+      const world = new LiveWorld();
+      world.broken.add('b');
+      expect([await store(world, 2, text), world.text, world.standing]).toEqual([seen, 'a', [2, 1, reason]]);
+      expect([await store(world, 3, text, false), world.standing]).toEqual(['', [3, 1, reason]]);
+      expect(await store(world, 4, text)).toBe(seen);
+      expect([await store(world, 5, 'c'), world.standing]).toEqual(['apply c, show c, accept 5', [5, 5, null]]);
+    },
+  );
+
+  it('may take longer to validate than a hook may', async () => {
+    const [world, slow] = [new LiveWorld(), openPromise<Settings>()];
+    world.validate.mockReturnValueOnce(slow.promise);
+    await store(world, 2, 'b');
+    await world.seen(DEFAULT_HOOK_TIMEOUT_MS);
+    slow.resolve({ text: 'b' });
+    expect(await world.seen()).toBe('apply b, show b, accept 2');
+  });
+});
+
+describe('the last valid value', () => {
+  async function faulty() {
+    const world = new LiveWorld();
+    world.broken.add('a').add('b');
+    expect(await store(world, 2, 'b')).toBe('apply b, failed, apply a, failed');
+    expect(world.standing).toEqual([2, undefined, expect.stringContaining('applied again: apply failed: a is broken')]);
+    return world;
+  }
+
+  it('is applied again after 1, 5 and 30 s if that fails', async () => {
+    const world = await faulty();
+    for (const ms of [1_000, 5_000, 30_000])
+      expect([await world.seen(ms - 1), await world.seen(1)]).toEqual(['', 'apply a, failed']);
+    expect([world.clock.armedTimerCount, world.text]).toEqual([0, 'a']);
+  });
+
+  it('counts as in effect when that succeeds', async () => {
+    const world = await faulty();
+    world.broken.clear();
+    expect([await world.seen(600_000), world.standing]).toEqual(['apply a', [2, 1, 'apply failed: b is broken']]);
+  });
+
+  it('is applied again when other settings are rejected, which keep their own reason', async () => {
+    const world = await faulty();
+    expect(await store(world, 3, 'bad')).toBe('failed, apply a, failed, apply a, failed');
+    world.broken.clear();
+    expect([await world.seen(1_000), world.standing]).toEqual(['apply a', [3, 1, 'bad is invalid']]);
+  });
+
+  it.each(['a new value', 'a close'])('is no longer tried after %s', async (end) => {
+    const world = await faulty();
+    await (end === 'a close' ? world.value.close() : store(world, 3, 'c'));
+    expect([world.clock.armedTimerCount, await world.seen(600_000)]).toEqual([0, '']);
+  });
+
+  it.each([
+    ['b', 'apply a'],
+    ['a', ''],
+  ])('is restored if a call of apply for %s ends after its time limit', async (text, seen) => {
+    const [world, slow] = [new LiveWorld(), openPromise()];
+    world.apply.mockReturnValueOnce(slow.promise);
+    await store(world, 2, text);
+    expect(await world.seen(DEFAULT_HOOK_TIMEOUT_MS)).toBe('failed, apply a');
+    slow.resolve();
+    expect(await world.seen()).toBe(seen);
+  });
+});
+
+describe('a candidate', () => {
+  it.each([
+    ['an abort', 'a', 'apply a, show a'],
+    ['its promotion', 'x', 'accept 2'],
+    ['an invalid write', 'bad', 'failed, apply a, show a'],
+    ['a write that cannot be applied', 'b', 'apply b, failed, show a, apply a'],
+  ])('gives way to valid stored settings after %s', async (_, text, seen) => {
+    const { world } = await canary();
+    const { value } = world.value.current;
+    expect(world.standing).toEqual([1, 1, null]);
+    world.broken.add('b');
+    expect([await store(world, 2, text, false), world.value.current.candidates]).toEqual([seen, []]);
+    expect(world.value.current.value === value).toBe(text === 'x');
+  });
+
+  it('is left at an abort although the stored settings cannot be applied, which are not rejected for that', async () => {
+    const { world } = await canary();
+    world.apply.mockRejectedValueOnce(new Error('busy'));
+    expect([await store(world, 2, 'a', false), world.standing]).toEqual([
+      'apply a, failed, show a, apply a',
+      [2, 2, null],
+    ]);
+  });
+
+  it('gives way to the stored settings that were validated while it was in use', async () => {
+    const { world, candidate } = await canary();
+    expect([await overlay(world, 'bx', [candidate], stateOf(2, 'b')), world.standing]).toEqual([
+      'apply bx, show bx',
+      [2, 2, null],
+    ]);
+    expect(await overlay(world, 'bx', [candidate], stateOf(2, 'b'))).toBe('');
+    expect(world.validate.mock.calls.map(([{ text }]) => text)).toEqual(['x', 'b', 'bx', 'bx']);
+    expect(await store(world, 3, 'bad', false)).toBe('failed, apply b, show b, accept 2');
+  });
+
+  it('does not outlast its roll-out because the validator of the stored settings hangs', async () => {
+    const { world } = await canary();
+    world.validate.mockReturnValueOnce(openPromise<Settings>().promise);
+    await store(world, 2, 'b');
+    expect(await world.seen(DEFAULT_HOOK_TIMEOUT_MS)).toBe('failed, apply a, show a');
+  });
+
+  it('that is in effect clears the same settings, which apply had refused', async () => {
+    const world = new LiveWorld();
+    world.apply.mockRejectedValueOnce(new Error('busy'));
+    await store(world, 2, 'x');
+    await overlay(world, 'x', [canaryCandidate('x')], stateOf(2, 'x'));
+    expect([await store(world, 3, 'x', false), world.standing]).toEqual(['accept 3', [3, 3, null]]);
+  });
+
+  it.each([
+    ['bad', 'rejected', 'candidate failed'],
+    ['y', 'applyFailed', 'apply y, candidate failed, apply x'],
+  ])('that fails (%s) is reported as %s, and not the one that is in use', async (text, verdict, seen) => {
+    const { world, candidate } = await canary();
+    const [added, count] = [canaryCandidate('y'), world.standings.length];
+    world.broken.add('y');
+    expect([await overlay(world, text, [added, candidate]), world.text]).toEqual([seen, 'x']);
+    expect([added.fail.mock.calls, candidate.isActive]).toEqual([[[verdict, expect.stringContaining(text)]], true]);
+    expect(world.standings).toHaveLength(count);
+  });
+
+  it('that is the newest of those in use is blamed if they fail on new settings, and is not applied again', async () => {
+    const [world, candidates] = [new LiveWorld(), ['x', 'y', 'z'].map(canaryCandidate)];
+    await overlay(world, 'xyz', candidates);
+    world.broken.add('bxyz');
+    expect(await overlay(world, 'bxyz', candidates, stateOf(2, 'b'))).toBe('apply bxyz, candidate failed');
+    expect(candidates.map(({ isActive }) => isActive)).toEqual([true, true, false]);
+  });
+
+  it('fails if it cannot be applied again after another', async () => {
+    const { world, candidate } = await canary();
+    world.broken.add('x').add('xy');
+    await overlay(world, 'xy', [candidate, canaryCandidate('y')]);
+    expect(candidate.fail.mock.calls).toEqual([['applyFailed', 'apply failed: x is broken']]);
+  });
+
+  it.each([
+    ['its turn', 0, ''],
+    ['validate', 1, ''],
+    ['apply', 1, 'apply x'],
+  ] as const)('that ends before or during %s is never shown', async (step, validations, seen) => {
+    const [world, candidate] = [new LiveWorld(), canaryCandidate('x')];
+    const end = async (settings?: Settings) => Object(((candidate.isActive = false), settings));
+    await (step === 'its turn'
+      ? end()
+      : world[step].mockImplementationOnce(step === 'apply' ? () => end().then(() => undefined) : end));
+    expect([await overlay(world, 'x', [canaryCandidate('y'), candidate]), world.text]).toEqual([seen, 'a']);
+    expect([world.validate.mock.calls.length, world.standings]).toEqual([validations, []]);
+    expect(await store(world, 1, 'a', false)).toBe(seen && 'apply a');
+  });
+});
+
+describe('a close', () => {
+  it('takes the candidate back at once, and no hook is called afterwards', async () => {
+    const { world } = await canary();
+    world.value.close();
+    expect([world.text, await store(world, 2, 'b'), world.validate.mock.calls.length]).toEqual(['a', '', 1]);
+  });
+
+  it.each([
+    ['validate', 'resolves', ''],
+    ['apply', 'resolves', 'apply b'],
+    ['apply', 'rejects', 'apply b, failed'],
+  ] as const)('during a call of %s that %s keeps the value', async (hook, end, seen) => {
+    const [world, slow] = [new LiveWorld(), openPromise<never>()];
+    world[hook].mockReturnValueOnce(slow.promise);
+    void world.value.offerStored(stateOf(2, 'b'), true);
+    await world.clock.advance(0);
+    world.value.close();
+    if (end === 'rejects') slow.reject(new Error('closed'));
+    else slow.resolve((hook === 'validate' ? { text: 'b' } : undefined) as never);
+    expect([await world.seen(), world.text, world.standings]).toEqual([seen, 'a', []]);
+  });
+
+  it('during a repeat of apply leaves no timer', async () => {
+    const world = new LiveWorld();
+    world.apply.mockRejectedValueOnce(new Error('busy')).mockImplementationOnce(async () => {
+      world.value.close();
+      throw new Error('closed');
+    });
+    expect([await store(world, 2, 'b'), world.clock.armedTimerCount]).toEqual(['apply b, failed, apply a, failed', 0]);
+  });
+});
