@@ -1,7 +1,7 @@
 import type { ListedProcess } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
 import { DEFER_MS, DEPLOY_MS, ONE_WAY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from './election-times.js';
-import { stanceOf, type Situation } from './stance.js';
+import { readinessOf, stanceOf, type Situation, type Stance } from './stance.js';
 
 type Traits = Partial<ListedProcess>;
 /** How a case differs from a standby that has reached an active owner of the same build. */
@@ -110,4 +110,16 @@ describe.each<readonly [string, readonly Row[], Case]>([
   ['a standby without a link', UNREACHED, { self: UNLINKED, trialAfterMs: 100, unreachedMs: 100 }],
 ])('%s', (_group, rows, shared) => {
   it.each(rows)('%s: %s', (_what, expected, given) => expect(stanceIn({ ...shared, ...given })).toBe(expected));
+});
+
+it.each<readonly [Stance | null, unknown, unknown]>([
+  [null, 'ofTarget', 'ofTarget'],
+  [{ type: 'follow' }, 'ofTarget', 'ofTarget'],
+  [{ type: 'claim', reason: 'gone' }, 'ofTarget', 'ofTarget'],
+  [{ type: 'await' }, 'offered', 'offered'],
+  [{ type: 'offer', reason: 'no link', isDue: true }, 'offered', 'offered'],
+  [{ type: 'offer', reason: 'no link', isDue: false }, 'ofTarget', 'offered'],
+  [{ type: 'unfit', reason: 'too old' }, { problem: 'too old' }, { problem: 'too old' }],
+])('with the stance %j, the readiness of a new process is %j, and that of any other %j', (stance, ...readiness) => {
+  expect([readinessOf(stance, false), readinessOf(stance, true)]).toEqual(readiness);
 });
