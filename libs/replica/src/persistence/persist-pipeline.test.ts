@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { logIndex, nodeId, persistId, term, type Effect, type LogEntry } from '@latchkey/raft';
 import { describe, expect, it } from 'vitest';
+import { ENTRY_OVERHEAD_BYTES } from '../limits.js';
 import { PersistPipeline, type DurableBatch, type StoreBarrier } from './persist-pipeline.js';
 import { LogStoreError, type LogStore, type PersistBatch } from '../ports/log-store.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
@@ -186,6 +187,73 @@ describe('group commit', () => {
       }),
       { numRuns: 50 },
     );
+  });
+});
+
+describe('the next batch', () => {
+  type Parts = Parameters<typeof persist>[1];
+  const VOTE = { hardState: { currentTerm: term(2), votedFor: NODE } };
+  const cut = (index: number): Parts => ({ truncateFrom: logIndex(index) });
+  const NOTHING = { hardState: null, truncateFrom: null, entries: [] };
+  const half = (index: number): LogEntry => command(index, 1, MAX_BATCH_BYTES / 2 - ENTRY_OVERHEAD_BYTES);
+  const LARGE = command(1, 1, 2 * MAX_BATCH_BYTES);
+
+  it.each<readonly [string, Parts[], Parts | null]>([
+    ['a vote alone', [VOTE], VOTE],
+    ['a truncation that follows a vote', [VOTE, cut(5)], { ...VOTE, ...cut(5) }],
+    ['the lower of two truncations, if it is last', [cut(5), cut(3)], cut(3)],
+    ['the lower of two truncations, if it is first', [cut(3), cut(5)], cut(3)],
+    ['the entries before a truncation past its end', [{ entries: [command(4)] }, cut(9)], { entries: [command(4)] }],
+    ['nothing if all its entries are truncated', [{ entries: [command(4), command(5)] }, cut(4)], null],
+    ['entries that just fit', [{ entries: [half(1)] }, { entries: [half(2)] }], { entries: [half(1), half(2)] }],
+    ['a large entry together with a vote', [VOTE, { entries: [LARGE] }], { ...VOTE, entries: [LARGE] }],
+  ])('writes %s, and reports all its effects as durable', async (_what, parts, written) => {
+    const store = new ManualStore();
+    const { pipeline, durable, clock } = setUp(store);
+    for (const [at, each] of parts.entries()) {
+      // The core keeps using these arrays.
+      pipeline.add(persist(at + 1, { ...each, entries: Object.freeze([...(each.entries ?? [])]) }));
+    }
+    pipeline.startNext();
+    store.finish();
+    await clock.settle();
+    expect(store.batches).toMatchObject(written === null ? [] : [{ ...NOTHING, ...written }]);
+    expect(durable.map(({ lastPersistId }) => lastPersistId)).toEqual([parts.length]);
+  });
+
+  it('counts as backlog until its write begins, and is reported with its size and duration', async () => {
+    const store = new ManualStore();
+    const { pipeline, durable, clock } = setUp(store);
+    const noop: LogEntry = { type: 'noop', index: logIndex(1), term: term(1) };
+    pipeline.add(persist(1, { entries: [noop, command(2, 1, 7), command(3, 1, 100)] }));
+    pipeline.add(persist(2, cut(3)));
+    pipeline.addBarrier({ run: async () => undefined, onDurable: () => undefined });
+    const byteCount = 2 * ENTRY_OVERHEAD_BYTES + 7;
+    expect([pipeline.waitingBytes, pipeline.isWriting]).toEqual([byteCount, false]);
+    await clock.advance(5);
+    pipeline.startNext();
+    expect([pipeline.waitingBytes, pipeline.isWriting]).toEqual([0, true]);
+    await clock.advance(3);
+    store.finish();
+    await clock.settle();
+    expect([durable, pipeline.isWriting]).toMatchObject([[{ byteCount, durationMs: 3 }], false]);
+  });
+
+  it.each([
+    ['a failed write', false, 1],
+    ['a close, whose last write fails unreported', true, 0],
+  ])('is dropped after %s, as are later effects', async (_what, isClosed, failureCount) => {
+    const store = new ManualStore();
+    const { pipeline, failures, clock } = setUp(store);
+    pipeline.add(persist(1, { entries: [command(1)] }));
+    pipeline.startNext();
+    pipeline.add(persist(2, { entries: [command(2)] }));
+    if (isClosed) void pipeline.close();
+    store.finish(new LogStoreError('outcomeUnknown', 'connection lost'));
+    await clock.settle();
+    pipeline.add(persist(3, { entries: [command(3)] }));
+    pipeline.startNext();
+    expect([pipeline.waitingBytes, store.batches.length, failures.length]).toEqual([0, 1, failureCount]);
   });
 });
 

@@ -116,3 +116,45 @@ describe('forwarded proposals at the leader', () => {
     expect(node.failure).toBeNull();
   });
 });
+
+describe('the refusals of a leader of term 2 with room for two proposals', () => {
+  const LEADING = { role: 'leader', term: term(2), leaderId: N1 } as const;
+  const envelopes = (...sequences: number[]): Uint8Array[] => sequences.map((each) => forwarded(each, 'a', 2));
+
+  function setUp() {
+    const sent: unknown[] = [];
+    const proposals = new ForwardedProposals({ send: (to, message) => void sent.push({ to, ...message }) }, 2);
+    proposals.leads(term(2));
+    return { proposals, sent };
+  }
+
+  it('name every proposal that it will not append, by origin and reason', () => {
+    const { proposals, sent } = setUp();
+    proposals.receive(N2, envelopes(1, 2, 3, 4), LEADING);
+    proposals.refuseGathered();
+    proposals.receive(N3, envelopes(5), { ...LEADING, role: 'follower' });
+    proposals.receive(N3, envelopes(6), { ...LEADING, term: term(3) });
+    proposals.sendRefusals();
+    expect(proposals.take()).toEqual([]);
+    expect(sent).toMatchObject([
+      { to: N2, sequences: [3, 4], reason: 'overloaded' },
+      { to: N2, sequences: [1, 2], reason: 'notLeader' },
+      { to: N3, sequences: [5, 6], reason: 'notLeader' },
+    ]);
+  });
+
+  it('are dropped with the waiting proposals when its store fails', () => {
+    const { proposals, sent } = setUp();
+    proposals.receive(N2, envelopes(1, 2, 3), LEADING);
+    proposals.clear();
+    proposals.sendRefusals();
+    expect([proposals.take(), sent]).toEqual([[], []]);
+  });
+
+  it('do not name bytes with another tag, which are not appended either', () => {
+    const { proposals, sent } = setUp();
+    proposals.receive(N2, [forwarded(1, 'a', 2).fill(0xff, 0, 1)], LEADING);
+    proposals.sendRefusals();
+    expect([proposals.take(), sent]).toEqual([[], []]);
+  });
+});

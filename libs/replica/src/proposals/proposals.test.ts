@@ -135,7 +135,9 @@ describe('proposals at the leader', () => {
     expect(oneMore.state).toBe('OVERLOADED safe');
     expect(node.replica.backlogBytes()).toBeGreaterThan(proposals.length * large.byteLength);
     expect(proposals.every(({ state }) => state === 'pending')).toBe(true);
-    expect(watch(node.replica.propose(textCommand('a'))).state).toBe('pending');
+    const rest = watch(node.replica.propose(large.subarray(0, MAX_PENDING_BYTES - node.replica.backlogBytes())));
+    await node.clock.settle();
+    expect(rest.state).toBe('pending');
   });
 
   it('are unknown when no outcome comes in time', async () => {

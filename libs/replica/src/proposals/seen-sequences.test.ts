@@ -1,4 +1,5 @@
 import { nodeId, term, type Term } from '@latchkey/raft';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MAX_EXITED_INCARNATIONS_PER_TERM, MAX_TRACKED_INCARNATIONS, SEEN_WINDOW_SEQUENCES } from '../limits.js';
 import { SeenSequences } from './seen-sequences.js';
@@ -40,6 +41,27 @@ describe('sequences a leadership has seen', () => {
     expect(seen.add(TERM, sent(far))).toBe('seen');
   });
 
+  it('agrees with a set of all sequences, wherever the window moves', () => {
+    // Multiples of half a window apart, so that sequences often share a bit or a word.
+    const near = fc
+      .tuple(fc.nat(6), fc.constantFrom(0, 1, 2, 33, 3_000))
+      .map(([halves, offset]) => (halves * SEEN_WINDOW_SEQUENCES) / 2 + offset);
+    const law = fc.property(fc.array(near, { minLength: 10, maxLength: 30 }), (arrivals) => {
+      const seen = seenByLeaderOf(TERM);
+      for (const [at, sequence] of arrivals.entries()) {
+        const before = arrivals.slice(0, at);
+        const isNew = !before.includes(sequence) && sequence > Math.max(...before) - SEEN_WINDOW_SEQUENCES;
+        expect(seen.add(TERM, sent(sequence))).toBe(isNew ? 'new' : 'seen');
+      }
+    });
+    fc.assert(law, { numRuns: 60 });
+  });
+
+  it('still knows sequence 0 after the next one', () => {
+    const seen = seenByLeaderOf(TERM);
+    expect([0, 1, 0].map((sequence) => seen.add(TERM, sent(sequence)))).toEqual(['new', 'new', 'seen']);
+  });
+
   it('works where sequences exceed 32 bits', () => {
     const seen = seenByLeaderOf(TERM);
     const base = 2 ** 47;
@@ -54,6 +76,13 @@ describe('sequences a leadership has seen', () => {
     const seen = seenByLeaderOf(TERM);
     expect(seen.add(TERM, sent(1))).toBe('new');
     expect(seen.add(TERM, sent(1, RUN + 1))).toBe('new');
+  });
+
+  it('takes no run that it still tracks for one that has exited', () => {
+    const seen = seenByLeaderOf(TERM);
+    const runs = Array.from({ length: MAX_TRACKED_INCARNATIONS }, (_, run) => run);
+    const fates = [N2, N3].flatMap((from) => runs.map((run) => seen.add(TERM, sent(1, run, from))));
+    expect(new Set(fates)).toEqual(new Set(['new']));
   });
 
   it('begins anew with each leadership, and can say nothing of what was meant for another', () => {

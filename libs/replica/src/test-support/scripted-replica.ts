@@ -76,6 +76,7 @@ export type ScriptedReplicaOptions = {
   readonly initialMembership?: Membership;
   readonly maxPendingProposals?: number;
   readonly halvesIdleChecks?: boolean;
+  readonly overrides?: Partial<ReplicaOptions<RecordedOutcome>>;
 };
 
 /** The driver of node n1 on a scripted core. */
@@ -214,6 +215,7 @@ export class ScriptedReplica {
       onLeaderRequest: (from, body) => this.onLeaderRequest(from, body),
       incarnation: this.given.incarnation ?? INCARNATION,
       awaitsCommits: () => this.applicationAwaitsCommits,
+      ...this.given.overrides,
     };
   }
 }
