@@ -127,3 +127,49 @@ it('expects no report from a peer that had stopped, or from the owner of a new s
   const own = afterSeeing({ ...viewOf(listed('a'), listed('b', { state: 'stopping' })), owner: null });
   expect(own.report.from?.peers).toEqual(['a']);
 });
+
+it.each([
+  [16, 'all'],
+  [17, 'some'],
+])('remembers the last 16 peers that it has seen leave: after %i, the witnesses are %s', (count, witnesses) => {
+  const crowd = viewOf(...PAIR.processes, ...Array.from({ length: count }, (_, at) => listed(`gone ${at}`)));
+  const [own, other] = [afterSeeing(crowd, PAIR), afterSeeing(crowd)];
+  own.take(viewOf(listed('a', { report: own.report }), listed('b', { report: other.report })), null, 0);
+  expect(own.result(QUESTION)).toMatchObject({ witnesses });
+});
+
+it('counts a peer that it has seen leave if that reports after all', () => {
+  const [own, other] = [afterSeeing(PAIR, viewOf(listed('a'))), afterSeeing(PAIR)];
+  own.take(viewOf(listed('a', { report: own.report }), listed('b', { report: other.report })), null, 0);
+  expect(own.result(QUESTION)).toMatchObject({ witnesses: 'all' });
+});
+
+it('learns the lineage from the one process that knows the store', () => {
+  const own = afterSeeing();
+  own.take(
+    viewOf(listed('c', STALE), listed('d', REPORTED), listed('a', { report: afterSeeing(PAIR).report })),
+    null,
+    0,
+  );
+  expect(own.result(QUESTION)).toMatchObject({ predecessor: 'store' });
+});
+
+it.each([
+  ['this one has never seen', [PAIR], 0],
+  ['only a process without a record of absences knows', [], 2_000],
+])('after a restart, judges the wait for a process that %s', (_what, views, patienceMs) => {
+  const own = afterSeeing(...views);
+  const report = { place: 'new', from: { place: 'old', storeId: 'store', peers: ['a', 'b', 'c'] } };
+  own.take(viewOf(listed('a', { report: own.report }), listed('b', { report })), null, 0);
+  expect(own.result(RESTART)).toMatchObject({ witnesses: 'some', patienceMs });
+});
+
+it.each([
+  [2_499, []],
+  [2_500, ['a']],
+])('of a pooled heartbeat that has stood still for %i ms, reports the absence: %j', (silentMs, absent) => {
+  const own = new RollCall();
+  for (const nowMs of [0, silentMs]) own.take(viewOf(listed('a', { isPooled: true })), 'store', nowMs);
+  own.compared('new');
+  expect(own.report.from?.absent).toEqual(absent);
+});

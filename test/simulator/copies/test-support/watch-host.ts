@@ -16,11 +16,18 @@ export class WatchHost {
   readonly name: string;
   readonly watch: CopyWatch;
   readonly warnings: string[] = [];
+  /** Those of the last warning. */
+  details: unknown;
   writer: LogWriter;
   /** What an earlier process has noted on this machine. */
   note: ConfirmedPosition | null = null;
   maxClusterVersion: number = CURRENT_BEHAVIOUR;
-  private readonly logger = { warn: (message: string): void => void this.warnings.push(message) };
+  private readonly logger = {
+    warn: (message: string, details?: unknown): void => {
+      this.warnings.push(message);
+      this.details = details;
+    },
+  };
 
   /** @param database what the process's URL leads to */
   constructor(

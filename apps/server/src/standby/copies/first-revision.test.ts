@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MAX_CLOCK_DIFFERENCE_MS } from '@latchkey/state-machine';
+import { MAX_CLOCK_DIFFERENCE_MS, MAX_CLOCK_REVISION } from '@latchkey/state-machine';
 import { firstRevision, revisionAfterRestart, type RevisionBounds } from './first-revision.js';
 
 const at = (nowMs: number): RevisionBounds => ({
@@ -30,6 +30,14 @@ describe('the first revision of a new history', () => {
 it('never chooses a revision that was issued', () => {
   expect(firstRevision({ ...at(NOW_MS), declaredRevision: 1 })).toBe(43);
   expect(() => firstRevision({ ...at(NOW_MS), issued: firstRevision(at(NOW_MS)) })).toThrow('is ahead of the clock');
+});
+
+it('takes a declared revision up to the last one of the clock', () => {
+  const declaring = (declaredRevision: number): number => firstRevision({ ...at(NOW_MS), declaredRevision });
+  expect(declaring(MAX_CLOCK_REVISION)).toBe(MAX_CLOCK_REVISION);
+  expect(() => declaring(MAX_CLOCK_REVISION + 1)).toThrow(
+    expect.objectContaining({ code: 'unavailable', summary: 'the database is a copy, and cannot start a new history' }),
+  );
 });
 
 it('takes a fixed step after a restart only if the clock is unusable, and warns', () => {

@@ -1,0 +1,24 @@
+sources:
+  - apps/server/src/standby/copies/append-jump.ts
+  - apps/server/src/standby/copies/first-revision.ts
+  - apps/server/src/standby/copies/renew-store.ts
+  - apps/server/src/standby/copies/store-repairs.ts
+  - libs/state-machine/src/checkpoint/raise-revisions.ts
+  - libs/state-machine/src/mvcc/clock-revision.ts
+tests:
+  - apps/server/src/standby/copies/
+  - libs/state-machine/src/checkpoint/raise-revisions
+  - test/simulator/copies/store-repairs
+accepted:
+  apps/server/src/standby/copies/first-revision.ts:
+    - equivalent: Only narrows the type. Nothing else is thrown.
+      mutants:
+        - '!(error instanceof UnusableClock) → false'
+  apps/server/src/standby/copies/renew-store.ts:
+    - equivalent: Only narrows the type. Every state has the row of its metadata.
+      mutants:
+        - meta !== undefined → true
+  libs/state-machine/src/checkpoint/raise-revisions.ts:
+    - equivalent: The clock gives multiples of 500, which the step is not.
+      mutants:
+        - byClock > RESTORE_REVISION_STEP → byClock >= RESTORE_REVISION_STEP
