@@ -1,51 +1,18 @@
-import { atOnce } from '@latchkey/scheduler/steps';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ADMIN_ROLE } from '../auth/command-types.js';
 import type { Command } from '../commands.js';
 import type { LeaseId } from '../ids.js';
-import { SECTIONS } from '../rows/state-rows.js';
-import { attachmentOf } from '../rows/version-rows.js';
 import { applyStep, workloads, type WorkloadStep } from '../test-support/arbitrary-workload.js';
 import { del, delPrefix, enter, evict, grant, lease, leave, put, revoke, txn } from '../test-support/commands.js';
 import { expire, lockEnter, lockLeave, timedEnter } from '../test-support/lock-commands.js';
-import { rowsOf } from '../test-support/row-store.js';
+import { after, previewOf, retime } from '../test-support/previews.js';
 import { TestMachine } from '../test-support/test-machine.js';
-import { LeasePreview, PREVIEW_SECTIONS } from './lease-preview.js';
-
-/** A preview from a checkpoint taken now, which follows each later entry of the machine. */
-function previewOf({ state }: TestMachine): LeasePreview {
-  const rows = rowsOf(state);
-  const preview = new LeasePreview();
-  atOnce(preview.restore(rows.filter(({ key }) => PREVIEW_SECTIONS.includes(key[0] ?? 0))));
-  const versions = rows.filter(({ key }) => key[0] === SECTIONS.versions);
-  atOnce(preview.addQueueKeys([...new Map(versions.map((row) => [attachmentOf(row).key, row])).values()]));
-  const apply = state.apply.bind(state);
-  state.apply = (entry) => {
-    preview.follow(entry);
-    return apply(entry);
-  };
-  return preview;
-}
-
-function after(saved: readonly Command[], tail: readonly Command[]): LeasePreview {
-  const machine = new TestMachine();
-  machine.run(...saved);
-  const preview = previewOf(machine);
-  machine.run(...tail);
-  return preview;
-}
 
 const tokensOf = ({ state }: TestMachine, leaseId: LeaseId): number[] =>
   [...(state.leaseKeys(leaseId) ?? [])].flatMap((key) => state.queueKeyDetails(key)?.fencingToken ?? []);
 
 const shorten = { type: 'leaseCheckpoint', leaseId: lease(1), remainingTtlMs: 4_000, lessorTerm: 1 } as const;
-const retime = (number: number, ttlMs: number | null, unchangedSince: number | null = null): Command => ({
-  type: 'leaseRetime',
-  leaseId: lease(number),
-  ttlMs,
-  unchangedSince,
-});
 
 const [names, sessions, holds] = [fc.constantFrom('a', 'b'), fc.constantFrom(1, 2), fc.constantFrom(11, 12, 13)];
 /** The kinds of locks that `workloads` leaves out. */
