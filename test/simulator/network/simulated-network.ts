@@ -169,8 +169,9 @@ export class SimulatedNetwork {
   private carry(fact: MessageFact, connection: Connection): void {
     const { queue, behaviour } = this.world;
     const { bytesPerMs } = behaviour();
-    if (bytesPerMs === undefined) return this.propagate(fact, connection);
     const { from, to, message } = fact;
+    const machines = this.machineOf(from) + this.machineOf(to);
+    if (bytesPerMs === undefined) return this.propagate(fact, connection, machines);
     const channel = message.type === 'snapshotChunk' || message.type === 'snapshotProgress' ? 'bulk' : 'main';
     const report = (node: NodeId, peer: NodeId, atMs: number): void =>
       void queue.schedule(atMs, () => {
@@ -186,15 +187,14 @@ export class SimulatedNetwork {
       report(to, from, arrivalMs);
       report(from, to, arrivalMs + latencyMs);
     });
-    queue.schedule(passedAtMs, () => this.propagate(fact, connection), true);
+    queue.schedule(passedAtMs, () => this.propagate(fact, connection, machines), true);
   }
 
-  private propagate({ from, to, message }: MessageFact, connection: Connection): void {
+  private propagate({ from, to, message }: MessageFact, connection: Connection, machines: number): void {
     const { queue, behaviour, onDelivered } = this.world;
     const link = this.link(from, to);
     if (link.isBlocked) return;
     const fact = { from, to, message: copyOfMessage(message) };
-    const machines = this.machineOf(from) + this.machineOf(to);
     const deliver = (): void => {
       const receiver = this.endpointFor(to, from);
       if (receiver === undefined || link.isBlocked) return;
