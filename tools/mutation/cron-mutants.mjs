@@ -274,4 +274,12 @@ export const CRON_MUTANTS = [
     replace: '() => entry.release().then(() => callJob(work, held))',
     tests: ['apps/sdk/src/once/run-once.isolated.test.ts'],
   },
+  {
+    id: 'retry-yields-to-a-time-that-was-never-due',
+    breaks: 'after a change of the schedule, a failed run loses its retries',
+    file: 'apps/sdk/src/cron/retries.ts',
+    find: 'Math.max(run.fireTimeMs, run.startedAtMs)',
+    replace: 'run.fireTimeMs',
+    tests: ['apps/sdk/src/cron/retries.test.ts'],
+  },
 ];

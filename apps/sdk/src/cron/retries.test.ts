@@ -106,3 +106,16 @@ describe.each([false, true, 'all'] as const)('retry (catchUp: %s)', (catchUp) =>
     expect([fleet.calls.length, (await requested).outcome]).toEqual([2, 'failed']);
   });
 });
+
+it('retries a run that a new schedule has resumed, although that has a fire time from before the deploy', async () => {
+  const { client } = await fleet.add({ catchUp: true, retry });
+  await fleet.goTo('01T03:00');
+  await fleet.last.save(59);
+  await fleet.goTo('01T03:20');
+  await client.close();
+  await fleet.add({ catchUp: true, retry }, '10 3 * * *');
+  await fleet.pass();
+  await fleet.finish('no bank');
+  await fleet.pass(60_000);
+  expect(fleet.starts).toEqual(Array(3).fill('01T03:00'));
+});
