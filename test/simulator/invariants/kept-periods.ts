@@ -7,6 +7,8 @@ type Dismissal = { readonly fireMs: number | undefined; atMs: number | null };
 /** With `catchUp: 'all'`, fire times start in order, and each has succeeded, is in hand, was dismissed, or is a problem. */
 export class KeptPeriods {
   private readonly dismissals: Dismissal[] = [];
+  /** Runs for a time that is no fire time, around which fire times had no run. docs/reference/job-states.md has this limit. */
+  private readonly forgotten = new Set<Run>();
 
   constructor(
     private readonly report: Report,
@@ -33,6 +35,10 @@ export class KeptPeriods {
     for (const event of history) {
       const dismissal = event.kind === 'skipped' && this.dismissals[Number(event.dismissed?.comment)];
       if (dismissal) dismissal.atMs ??= nowMs;
+      if (!('lastFireTimeMs' in event) || dismissal) continue;
+      for (const run of runs)
+        if (run.isOffSchedule && event.fireTimeMs < run.fireMs && run.fireMs < event.lastFireTimeMs)
+          this.forgotten.add(run);
     }
     if (unresolved.length > 0 && !needsAttention) this.report('unresolved fire times need no attention');
     const first = runs.find(({ replica, isClaimed }) => isClaimed && !replica.release.isOlder);
@@ -53,6 +59,7 @@ export class KeptPeriods {
     const { truth } = this;
     const last = truth.runs.findLast(({ fireMs }) => fireMs === ms);
     if (last?.outcome === 'succeeded') return false;
+    if (last !== undefined && this.forgotten.has(last)) return null;
     if (last?.outcome === 'running' || (last === truth.claimedRun && truth.retryAtMs(last) !== null)) return null;
     const sinceMs = last?.startedAtMs ?? ms;
     const since = this.dismissals.filter(({ fireMs = ms, atMs }) => fireMs === ms && Number(atMs) > sinceMs);
