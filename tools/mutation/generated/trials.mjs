@@ -31,9 +31,11 @@ export class Trials {
     await this.#judge.close();
   }
 
-  /** Notes what each test of the file reaches. @throws Error if a test fails */
+  /** Notes what each test of the file reaches. @throws Error if a test fails, at once or when it is repeated */
   async add(file) {
     this.#files.push({ file, ...(await this.#expectPass({ file, loadWith: file })) });
+    // A mutant's run always follows another in its worker, so a test that passes only once would kill every mutant.
+    await this.#expectPass({ file, loadWith: file });
   }
 
   /** @returns {Promise<'killed' | 'hangs' | 'survives' | 'unreached'>} */

@@ -86,6 +86,6 @@ it('goes round a folder page by page, and keeps its place in no more than 101 fo
 it('reads only a few records for each new one', async () => {
   const { kv } = await (await startVirtualCluster()).connect();
   for (let id = 0; id < 10; id += 1) await kv.put(`once/mail/${id}`, JSON.stringify({ runOnce: true, forMs: 1 }));
-  await new ExpiredRecords(kv).sweepBeside('once/mail/other', { revision: 9, atMs: Date.parse('2999-01-01') });
+  await new ExpiredRecords(kv).sweepBeside('once/mail/other', { revision: 99, atMs: Date.parse('2999-01-01') });
   expect((await kv.range({ prefix: 'once/' })).entries).toHaveLength(2);
 });

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
 import { whenAborted } from '../waiting/races.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';
@@ -41,10 +42,13 @@ it("expires a record by the cluster's clock, and later deletes it", async () => 
   await cluster.advanceTime(200);
   expect(await b.runOnce('mail/1', () => 3, { forMs })).toBe(3);
   await cluster.advanceTime(70_000);
+  await a.runOnce('mail/lasting', () => 1);
+  expect(await a.kv.get('once/mail/1'), 'only a record that expires pays for a sweep').not.toBeNull();
   await a.runOnce('mail/2', () => 1, { forMs });
   expect((await a.kv.range({ prefix: 'once/' })).entries.map(({ key }) => key)).toEqual([
     'once/mail/2',
     'once/mail/kept',
+    'once/mail/lasting',
   ]);
   expect(await a.runOnce('mail/kept', () => 4, { forMs })).toBe(4);
 });
@@ -54,7 +58,9 @@ it.each([new Map(), 'x'.repeat(65_535)])(
   async (result) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     const { a, b } = await start();
-    expect([await a.runOnce('m', () => result), await b.runOnce('m', () => 'again')]).toEqual([undefined, undefined]);
+    // A process warns once for each name, and the runner of mutants repeats this test in one process.
+    const name = randomUUID();
+    expect([await a.runOnce(name, () => result), await b.runOnce(name, () => 'again')]).toEqual([undefined, undefined]);
     expect(warn).toHaveBeenLastCalledWith(expect.stringContaining('resolves to undefined'), expect.anything());
   },
 );
@@ -105,9 +111,10 @@ it('still warns of a client that waits for its own lock, if the application name
     .spyOn(process, 'emitWarning')
     .mockImplementation(() => undefined)
     .mockClear();
-  const held = await a.lock('once/own').acquire();
-  const waiting = a.lock('once/own').acquire();
+  const name = `once/${randomUUID()}`;
+  const held = await a.lock(name).acquire();
+  const waiting = a.lock(name).acquire();
   await cluster.advanceTime(38_000);
   await held.release().then(() => waiting);
-  expect(warn.mock.calls).toMatchObject([[expect.stringContaining('once/own'), { code: 'LATCHKEY_SELF_WAIT' }]]);
+  expect(warn.mock.calls).toMatchObject([[expect.stringContaining(name), { code: 'LATCHKEY_SELF_WAIT' }]]);
 });
