@@ -6,8 +6,7 @@ import { ExpiredRecords } from './expired-records.js';
 it("keeps records that were written after the leader's clock was put back", async () => {
   const { kv } = await (await startVirtualCluster()).connect();
   const record = JSON.stringify({ runOnce: true, forMs: 1_000 });
-  await kv.put('once/mail/old', record);
-  const { revision } = await kv.put('arrival', '');
+  const { revision } = await kv.put('once/mail/old', record);
   await kv.put('once/mail/new', record);
   await new ExpiredRecords(kv).sweepBeside('once/mail/new', { revision, atMs: Date.parse('2999-01-01') });
   expect((await kv.range({ prefix: 'once/' })).entries).toMatchObject([{ key: 'once/mail/new' }]);
