@@ -162,7 +162,9 @@ class Coordinator {
     const crashes = new Map(names.map((name) => [name, jsonOf<CrashRecord>(stored.get(keys.crashesOf(name)))]));
     for (const [key, record] of stored) {
       if (!key.startsWith(keys.assigned) || living.has(key.slice(keys.assigned.length))) continue;
-      const orphans = namesIn(record).filter((name) => crashes.has(name));
+      // A living member may already run a name that is assigned twice, and would then never clear its record.
+      const taken = new Set([...living.values()].flat());
+      const orphans = namesIn(record).filter((name) => crashes.has(name) && !taken.has(name));
       for (const [name, changed] of blame(orphans, crashes)) crashes.set(name, changed);
     }
     return crashes;

@@ -144,3 +144,12 @@ describe('a coordinator whose names() fails', () => {
     expect([...a.group.owned, ...b.group.owned]).toEqual(['x']);
   });
 });
+
+// A large change of the assignment takes several writes, so a name can be assigned twice.
+it('blames no partition that a dead member shared with a living one, whose owner would never clear it', async () => {
+  await join({ count: 2 });
+  await operator.kv.put('partitions/g/assigned/0000000000000abc', '["0"]');
+  await pass();
+  const keysIn = async (folder: string) => (await operator.kv.range({ prefix: `partitions/g/${folder}/` })).entries;
+  expect([await keysIn('assigned'), await keysIn('crashes')]).toMatchObject([{ length: 1 }, []]);
+});
