@@ -18,7 +18,7 @@ export function withRetry(run: CronRunRecord, job: Job, log: Pick<JobLog, 'warn'
   const atMs = endMs + Math.ceil(Math.min(backoffMs * 2 ** (attempt - 1), Math.max(backoffMs, MAX_DELAY_MS)));
   const what = `${timeOf(run.fireTimeMs)} after attempt ${attempt} of ${attempts}`;
   // Without `catchUp`, the fire times that passed during the run are skipped.
-  // With it, none before the start is due, or that one would have run. A new schedule can have such times.
+  // With it, count from the start: a new schedule can have earlier times that were never due. One that is due overtakes the retry.
   const nextMs = job.schedule(job.catchUp ? Math.max(run.fireTimeMs, run.startedAtMs) : endMs);
   if (attempt < attempts && (job.runsAll || atMs < nextMs)) {
     log.warn(`${job.name} retries ${what}, at ${timeOf(atMs)}`);
