@@ -61,4 +61,13 @@ export const TIMED_MUTANTS = [
     replace: 'const left = false;',
     tests,
   },
+  {
+    id: 'hold-forgets-a-repeated-shortening',
+    breaks: 'a delayed extension ends a timed hold before its signal aborts',
+    file: 'apps/sdk/src/locks/timed/hold-requests.ts',
+    find: 'onRepeat?.(unchangedSince);',
+    replace: '',
+    tests: ['apps/sdk/src/locks/timed/hold-state.test.ts'],
+    undoes: { release: '1.0.0', fix: 'A timed hold could end before its signal aborted' },
+  },
 ];

@@ -20,3 +20,7 @@ accepted:
         - this.#byWatchId.size === 0 → false
         - this.#new.filter(({ isEnded }) => !isEnded) → this.#new
         - states.length === 0 → false
+  apps/sdk/src/locks/timed/hold-requests.ts:
+    - equivalent: The only caller passes it.
+      mutants:
+        - onRepeat?.(unchangedSince) → onRepeat(unchangedSince)

@@ -9,7 +9,12 @@ export type HoldTime = { readonly revision: number; readonly sentAtMs: number; r
 /** Extensions pass the window of requests, which fills up during a takeover. This keeps them within a node's limit. */
 const MAX_EXTENSIONS_AT_ONCE = 1_024;
 
-type Terms = { readonly ttlMs?: number | undefined; readonly revision: number };
+type Terms = {
+  readonly ttlMs?: number | undefined;
+  readonly revision: number;
+  /** Called before the request is sent again for a later revision. */
+  readonly onRepeat?: (revision: number) => void;
+};
 type Extension = ResultOf<'leaseRetime'> & HoldTime;
 
 /** The requests about a timed hold that has started. None of them needs a session. */
@@ -42,7 +47,7 @@ export class HoldRequests {
     }
   }
 
-  async #retime(id: string, { ttlMs, revision }: Terms, deadlineMs: number): Promise<Extension | null> {
+  async #retime(id: string, { ttlMs, revision, onRepeat }: Terms, deadlineMs: number): Promise<Extension | null> {
     for (let unchangedSince = revision; ;) {
       const request = { op: 'leaseRetime', id, unchangedSince, ...(ttlMs !== undefined && { ttlMs }) } as const;
       try {
@@ -51,6 +56,7 @@ export class HoldRequests {
         // Another process has extended it, or an attempt whose response was lost.
         if (!(error instanceof RevisionMismatchError) || error.currentRevision === null) throw error;
         unchangedSince = error.currentRevision;
+        onRepeat?.(unchangedSince);
       }
     }
   }

@@ -1,5 +1,9 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../../test/support/virtual-clock.js';
+import { RevisionMismatchError } from '../../errors/latchkey-error.js';
+import type { RequestPort } from '../../requests/request-port.js';
+import { leaseDeadlineMs } from '../../session/lease-deadline.js';
+import { HoldRequests } from './hold-requests.js';
 import { HoldState, type HoldParts } from './hold-state.js';
 
 const TTL_MS = 10_000;
@@ -25,6 +29,24 @@ it('waits for a logged extension while an earlier one with a shorter TTL could s
   expect(await extended).toBeGreaterThan(TTL_MS - 2 * SHORT_MS);
 });
 
+// After a mismatch, an extension is sent again for the newer revision, so news of that revision does not settle it.
+it('still expects an unanswered shorter TTL after news of an extension elsewhere', async () => {
+  const clock = new VirtualClock();
+  const time = () => ({ id: 'h', revision: 2, sentAtMs: clock.nowMs(), ttlMs: TTL_MS, remainingMs: TTL_MS });
+  const extend = vi.fn<HoldParts['requests']['extend']>(async () => ({ ...time(), unlogged: 'complete' }));
+  const requests = { extend, read: () => Promise.reject(new Error('no leader')), release: async () => undefined };
+  const parts = { clock, requests, suspends: { since: () => null }, ended: () => undefined };
+  const hold = new HoldState(parts, { id: 'h', name: 'cart', fencingToken: 2 }, time());
+  extend.mockRejectedValueOnce(new Error('no response'));
+  await expect(hold.extend(SHORT_MS)).rejects.toThrow('no response');
+  await hold.extendedAt(3);
+
+  void hold.extend(TTL_MS);
+  await clock.advance(100);
+  hold.assertHeld();
+  expect(hold.remainingMs).toBeLessThan(SHORT_MS);
+});
+
 it('counts a suspend since the last response against the hold', () => {
   const clock = new VirtualClock();
   const sentAtMs = clock.nowMs();
@@ -45,4 +67,24 @@ it('counts a suspend since the last response against the hold', () => {
   expect(hold.remainingMs).toBeLessThan(TTL_MS - SHORT_MS);
   gapMs = TTL_MS;
   expect(() => hold.assertHeld()).toThrow('its time is up');
+});
+
+it.each([
+  [3, SHORT_MS],
+  [4, TTL_MS],
+])('after a shorter TTL went unanswered for revision 3, counts on a read at %i for %i ms', async (revision, ms) => {
+  const clock = new VirtualClock();
+  const call = vi.fn<() => Promise<object>>();
+  call.mockRejectedValueOnce(new RevisionMismatchError('extended elsewhere', { details: { currentRevision: 3 } }));
+  call.mockRejectedValueOnce(new Error('no response'));
+  call.mockResolvedValueOnce({ revision, remainingMs: TTL_MS });
+  const requests = new HoldRequests({ call, requestTimeoutMs: 500 } as unknown as RequestPort, clock);
+  const hold = new HoldState(
+    { clock, requests, suspends: { since: () => null }, ended: () => undefined },
+    { id: 'h', name: 'cart', fencingToken: 2 },
+    { revision: 2, sentAtMs: clock.nowMs(), remainingMs: TTL_MS },
+  );
+  await expect(hold.extend(SHORT_MS)).rejects.toThrow('no response');
+  await hold.extendedAt(revision);
+  expect(hold.remainingMs).toBe(leaseDeadlineMs(0, ms));
 });

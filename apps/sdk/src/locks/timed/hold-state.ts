@@ -34,6 +34,8 @@ export class HoldState {
   #time: HoldTime;
   /** The lowest TTL requested since the last logged extension. A delayed copy of that request could still take effect. */
   #unsettledTtlMs = Number.POSITIVE_INFINITY;
+  /** The latest revision for which a request was repeated. Only a later one rules out its delayed copy. */
+  #repeatedRevision = 0;
   #timer: Timer | null = null;
   /** Null after a release: that error is created on demand. */
   #loss: Error | null = null;
@@ -106,7 +108,9 @@ export class HoldState {
   extendedAt(revision: number): Promise<void> {
     return this.#inTurn(async () => {
       if (this.isEnded || revision <= this.#time.revision) return;
-      this.#follow(await this.parts.requests.read(this.id, this.parts.clock.nowMs() + this.remainingMs));
+      const time = await this.parts.requests.read(this.id, this.parts.clock.nowMs() + this.remainingMs);
+      if (time === null || time.revision > this.#repeatedRevision) return this.#follow(time);
+      this.#follow({ ...time, remainingMs: Math.min(time.remainingMs, this.#unsettledTtlMs) });
     }).catch(() => undefined);
   }
 
@@ -142,7 +146,8 @@ export class HoldState {
     this.assertHeld();
     // A shorter TTL can take effect although no response arrives.
     if (ttlMs !== undefined) this.#limitTo(ttlMs);
-    const time = await this.parts.requests.extend(this.id, { ttlMs, revision: this.#time.revision });
+    const onRepeat = (revision: number): void => void (this.#repeatedRevision = revision);
+    const time = await this.parts.requests.extend(this.id, { ttlMs, revision: this.#time.revision, onRepeat });
     if (time !== null && hasCode(this.#loss, 'LOCK_NOT_HELD') && this.#loss.details['reason'] === 'expired')
       throw new LockNotHeldError(`${this.name} ${EXTENDED_TOO_LATE}`, { details: this.#loss.details });
     if (time?.unlogged === undefined) {
