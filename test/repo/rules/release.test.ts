@@ -74,7 +74,7 @@ describe('tools/release/insert-names.mjs', { tags: ['posix'] }, () => {
     const forUsers = files.filter(({ path }) => !path.startsWith('docs/internals/'));
     const needsCheckout = /needs=checkout|deploy\/helm|cd deploy|localhost\/latchkey|docker build|%[A-Z_]+%/;
     const commands = forUsers.flatMap((file) =>
-      file.path.endsWith('.md') ? codeBlocks(file, /^/) : { ...file, info: '' },
+      file.path.endsWith('.md') ? codeBlocks(file, /^/) : [{ ...file, line: 1 }],
     );
     const left = commands.filter((block) => needsCheckout.test(`${block.info} ${block.text}`)).map(({ path }) => path);
     // The benchmark, and the install from git.

@@ -19,7 +19,7 @@ async function deliveries(bandwidth: { bytesPerMs?: number }, isReplaced: boolea
     onSent: ignore,
     onDelivered: () => void (count += 1),
   });
-  const transportOf = (node: typeof N1) => network.transport(node, new SimulatedProcess(ignore));
+  const transportOf = (node: typeof N1) => network.transport(node, new SimulatedProcess(ignore, ignore));
   const sender = transportOf(N1);
   for (const transport of [sender, transportOf(N2)])
     await transport.start({ onMessage: ignore, onPeerUp: ignore, onPeerDown: ignore });
