@@ -75,7 +75,9 @@ function endOf(former: KnownSchedule, current: readonly KnownSchedule[], lastMs:
   const nextMs = Math.min(...current.map((each) => scheduleOf(each)(Math.max(changeMs, each.sinceMs))));
   const passed = current.flatMap((each) => {
     const passedMs = latestOrNext(scheduleOf(each), { afterMs: previousMs, nowMs: each.sinceMs });
-    return each.sinceMs >= changeMs && passedMs <= each.sinceMs ? passedMs : [];
+    // One that has returned after a rollback is as good as new, unless it has fired meanwhile.
+    const isNew = scheduleOf(each)(each.sinceMs) > changeMs;
+    return isNew && passedMs <= each.sinceMs ? passedMs : [];
   });
   const formerPeriodMs = firesAt(schedule, previousMs) ? droppedMs - previousMs : schedule(droppedMs) - droppedMs;
   const periodMs = Math.max(droppedMs - previousMs, formerPeriodMs, nextMs - Math.max(...passed));
