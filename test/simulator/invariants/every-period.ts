@@ -18,7 +18,12 @@ export function checkPeriods(truth: JobTruth, shown: Shown, report: Report): voi
     truth.catchUp && truth.runs.some((run) => run.outcome === 'running' && run.fireMs >= (missed?.fireMs ?? 0));
   if (missed !== undefined && !isCatchingUp && !kinds.includes('missed') && !kinds.includes('overdue'))
     report(`${timeOf(missed.fireMs)} had no run, but the problems are [${kinds.join()}]`);
-  if (kinds.includes('missed') && !open.some((time) => mayShowAs('missed', truth, time)))
+  // A run by a clock that is ahead also passes over the fire times before its own.
+  const passed = truth.schedules.fireTimes(
+    successMs,
+    Math.max(truth.nowMs + truth.skewMs, truth.claimedRun?.fireMs ?? 0),
+  );
+  if (kinds.includes('missed') && !passed.some((time) => mayShowAs('missed', truth, time)))
     report(`no fire time was missed since the last success: ${JSON.stringify(shown.status.problems)}`);
 }
 

@@ -97,7 +97,9 @@ export class OwedRuns {
       (each) =>
         each.outcome === 'interrupted' && !each.call?.end?.wasStopping && each.replica.stoppedAtMs > each.lockEndedAtMs,
     );
-    const hasTries = crashCount < PROMISED.attempts && crashCount + losses.length < PROMISED.lostLocks;
+    // The job gives up when its last attempt counts as crashed, and a late report does not wake it (docs/reference/jobs.md).
+    const isLate = run.outcome === 'interrupted' && run.formerOutcomes.includes('crashed');
+    const hasTries = crashCount + Number(isLate) < PROMISED.attempts && crashCount + losses.length < PROMISED.lostLocks;
     return this.truth.catchUp && isUnfinished(run) && hasTries;
   }
 }

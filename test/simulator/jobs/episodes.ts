@@ -10,6 +10,7 @@ import { HOUR_MS, NIGHTLY } from './timetables.js';
 export const LEAD_MS = 2_000;
 const MEAN_DELAY_MS = 3_500;
 const QUIET_MS = 2_500;
+const STRAY_WAIT_MS = 10_000;
 const MEAN_UNLOCK_MS = 15_000;
 /** How long the operator takes to restart a replica that is stuck. */
 const MEAN_RESTART_MS = 20_000;
@@ -187,7 +188,9 @@ export class Episodes {
       const isChanging = !this.deployment.isSteady || truth.announced.some(({ isEnded }) => isEnded);
       const isAsked = this.busyCount > 0 || this.isUnlocking || audit.owed.isWaiting || truth.strays.length > 0;
       if (Number(truth.retryAtMs(truth.claimedRun)) > truth.nowMs) busyAtMs = truth.nowMs;
-      if (isRunning || isQueued || isChanging || isAsked) busyAtMs = truth.nowMs;
+      // With `timeoutMs` too, a replica waits for a function that has lost its lock, and then takes a turn.
+      const isAwaited = open.some(({ lockEndedAtMs: ms }) => ms <= truth.nowMs && truth.nowMs < ms + STRAY_WAIT_MS);
+      if (isRunning || isQueued || isChanging || isAsked || isAwaited) busyAtMs = truth.nowMs;
       return truth.nowMs > busyAtMs + QUIET_MS + truth.skewMs;
     });
   }
