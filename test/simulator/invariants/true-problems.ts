@@ -30,6 +30,8 @@ function verdictsOf(truth: JobTruth): Record<Exclude<JobProblem['kind'], 'missed
   const [hasFailed, mayHaveFailed] = unresolved(truth, ['failed', 'timedOut']);
   const timeoutMs = running?.replica.release.timeoutMs ?? Infinity;
   const stuckAtMs = (running?.call?.timedOutAtMs ?? (running?.startedAtMs ?? 0) + timeoutMs) + PROMISED.stuckMs;
+  // The record has the time of the timeout by the replica's clock.
+  const aheadMs = Math.max(0, (running?.call?.aheadMs ?? 0) - truth.skewMs);
   const askedAtMs = running?.grantedAtMs ?? Infinity;
   const isBlocked = (claimedRun?.fireMs ?? 0) > nowMs + BLOCKED_MS;
   const sinceMs = Math.max(running?.fireMs ?? nowMs, running?.startedAtMs ?? nowMs) + slackMs;
@@ -37,7 +39,7 @@ function verdictsOf(truth: JobTruth): Record<Exclude<JobProblem['kind'], 'missed
   return {
     stalled: [false, false],
     stuck: [
-      isWaiting || (stuckAtMs + slackMs < nowMs && !isBlocked),
+      isWaiting || (stuckAtMs + slackMs + aheadMs < nowMs && !isBlocked),
       mayBeWaiting || askedAtMs + timeoutMs + PROMISED.stuckMs - slackMs < nowMs,
     ],
     overdue: [
