@@ -91,6 +91,8 @@ it('gives neither name nor cause to a token that may not read it, and a secret t
 
 it('says that the list is incomplete without a leader, and does not exit with 0', async () => {
   await using cluster = await ServerCluster.start({ size: 2, storage: 'memory' });
+  // A node that has never caught up cannot tell whether authentication is on, and refuses the request.
+  await expect.poll(() => listOf(cluster.url('n1'))).toMatchObject({ complete: true });
   await cluster.kill('n2');
   await expect.poll(() => listOf(cluster.url('n1'))).toMatchObject({ problems: [], complete: false });
   const ended = await runCli([cluster.url('n1')], ['problems']);

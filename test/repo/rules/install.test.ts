@@ -21,8 +21,11 @@ const lockedWith = (isWrong: (locked: Locked) => boolean): string[] =>
   LOCKED.filter(([, locked]) => isWrong(locked)).map(([path]) => path.split('node_modules/').at(-1) ?? path);
 
 it.each(['README.md', 'docs/start/install.md', 'docs/start/tutorial.md'])('%s names those versions of Node', (path) => {
-  const named = readSource(path).match(/\b\d\d\.\d+(?=\+)/g);
-  expect(named?.map((version) => `${version}.0`)).toEqual(NODE_VERSIONS);
+  // A page can name them once for a checkout, and once for a release.
+  const lists = readSource(path)
+    .split('<!-- release')
+    .flatMap((part) => part.match(/\b\d\d\.\d+(?=\+)/g)?.join() ?? []);
+  expect(new Set(lists)).toEqual(new Set([NODE_VERSIONS.map((version) => version.replace(/\.0$/, '')).join()]));
 });
 
 describe('`npm ci` warns of no package', () => {
