@@ -38,8 +38,10 @@ function withoutAnEnd({ catchUp }: JobTruth, { call, replica, lockEndedAtMs }: R
   const [timedOutAtMs, stoppedAtMs] = [call?.timedOutAtMs ?? Infinity, catchUp ? replica.stoppedAtMs : Infinity];
   const wasWell = (atMs: number): boolean => atMs < heardUntilMs && replica.wasWellAt(atMs);
   if (wasWell(timedOutAtMs)) return ['timedOut'];
+  // `close()` does not wait for a start that is in flight, and so cannot note the stop in its record.
+  const isNoted = replica.hasClosedWell && call !== null;
   const isStopKnown =
-    wasWell(stoppedAtMs) || (replica.hasClosedWell && stoppedAtMs < lockEndedAtMs && replica.wasWellAt(stoppedAtMs));
+    wasWell(stoppedAtMs) || (isNoted && stoppedAtMs < lockEndedAtMs && replica.wasWellAt(stoppedAtMs));
   const outcomes: Outcome[] = isStopKnown ? [] : ['crashed'];
   if (stoppedAtMs < Infinity) outcomes.push('interrupted');
   if (timedOutAtMs < Infinity) outcomes.push('timedOut');
