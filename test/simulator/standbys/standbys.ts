@@ -21,6 +21,8 @@ const MEAN_GAPS_MS = [1_500, 4_000, 8_000];
 const SETTLE_MS = 40_000;
 /** The manual advises against several processes without a network. Their tries begin only after the first takeover. */
 const TRIALS_MS = 30_000;
+/** A pause between two of those tries must not pass for their end. */
+const BETWEEN_TRIALS_MS = 10_000;
 /** Longer than any silence or missing link that could still cause a takeover. */
 const STABLE_MS = 5_000;
 
@@ -171,13 +173,13 @@ export class Standbys {
   private async settle(): Promise<void> {
     const { world, database } = this.context;
     let last = { atMs: world.nowMs, owner: database.owner, problem: '' };
+    const hasTrials = this.context.apartUntilMs === Infinity && this.platform.size > 1;
     const isStable = (): boolean => {
       const problem = database.owner === last.owner ? this.platform.whatIsUnsettled() : 'takeovers go on';
       if (problem !== null) last = { atMs: world.nowMs, owner: database.owner, problem };
-      return world.nowMs >= last.atMs + STABLE_MS;
+      return world.nowMs >= last.atMs + STABLE_MS + (hasTrials ? BETWEEN_TRIALS_MS : 0);
     };
-    const hasTrials = this.context.apartUntilMs === Infinity && this.platform.size > 1;
-    if (!(await this.platform.within(SETTLE_MS + (hasTrials ? TRIALS_MS : 0), isStable)))
+    if (!(await this.platform.within(SETTLE_MS + (hasTrials ? TRIALS_MS + BETWEEN_TRIALS_MS : 0), isStable)))
       this.laws.broken('oneServes', last.problem);
   }
 }
