@@ -9,6 +9,16 @@ import { HoldState, type HoldParts } from './hold-state.js';
 const TTL_MS = 10_000;
 const SHORT_MS = 1_000;
 
+/** A hold at revision 2, whose real requests get their responses from `call`. */
+function holdOn(call: () => Promise<object>, clock: VirtualClock): HoldState {
+  const requests = new HoldRequests({ call, requestTimeoutMs: 500 } as unknown as RequestPort, clock);
+  return new HoldState(
+    { clock, requests, suspends: { since: () => null }, ended: () => undefined },
+    { id: 'h', name: 'cart', fencingToken: 2 },
+    { revision: 2, sentAtMs: clock.nowMs(), remainingMs: TTL_MS },
+  );
+}
+
 it('waits for a logged extension while an earlier one with a shorter TTL could still arrive', async () => {
   const clock = new VirtualClock();
   const time = () => ({ id: 'h', revision: 2, sentAtMs: clock.nowMs(), ttlMs: TTL_MS, remainingMs: TTL_MS });
@@ -78,13 +88,25 @@ it.each([
   call.mockRejectedValueOnce(new RevisionMismatchError('extended elsewhere', { details: { currentRevision: 3 } }));
   call.mockRejectedValueOnce(new Error('no response'));
   call.mockResolvedValueOnce({ revision, remainingMs: TTL_MS });
-  const requests = new HoldRequests({ call, requestTimeoutMs: 500 } as unknown as RequestPort, clock);
-  const hold = new HoldState(
-    { clock, requests, suspends: { since: () => null }, ended: () => undefined },
-    { id: 'h', name: 'cart', fencingToken: 2 },
-    { revision: 2, sentAtMs: clock.nowMs(), remainingMs: TTL_MS },
-  );
+  const hold = holdOn(call, clock);
   await expect(hold.extend(SHORT_MS)).rejects.toThrow('no response');
+  await hold.extendedAt(revision);
+  expect(hold.remainingMs).toBe(leaseDeadlineMs(0, ms));
+});
+
+it.each([
+  [3, SHORT_MS],
+  [4, TTL_MS],
+])('after a short and a long TTL went unanswered, the long for revision %i, counts on %i ms', async (revision, ms) => {
+  const clock = new VirtualClock();
+  const call = vi.fn<() => Promise<object>>();
+  for (const currentRevision of [3, revision]) {
+    call.mockRejectedValueOnce(new RevisionMismatchError('extended elsewhere', { details: { currentRevision } }));
+    call.mockRejectedValueOnce(new Error('no response'));
+  }
+  call.mockResolvedValueOnce({ revision, remainingMs: TTL_MS });
+  const hold = holdOn(call, clock);
+  for (const ttlMs of [SHORT_MS, TTL_MS]) await expect(hold.extend(ttlMs)).rejects.toThrow('no response');
   await hold.extendedAt(revision);
   expect(hold.remainingMs).toBe(leaseDeadlineMs(0, ms));
 });

@@ -34,8 +34,8 @@ export class HoldState {
   #time: HoldTime;
   /** The lowest TTL requested since the last logged extension. A delayed copy of that request could still take effect. */
   #unsettledTtlMs = Number.POSITIVE_INFINITY;
-  /** The latest revision for which a request was repeated. Only a later one rules out its delayed copy. */
-  #repeatedRevision = 0;
+  /** The latest revision for which requests were repeated, and their lowest TTL. Only a later revision rules out their delayed copies. */
+  #repeated = { revision: 0, ttlMs: Number.POSITIVE_INFINITY };
   #timer: Timer | null = null;
   /** Null after a release: that error is created on demand. */
   #loss: Error | null = null;
@@ -109,8 +109,8 @@ export class HoldState {
     return this.#inTurn(async () => {
       if (this.isEnded || revision <= this.#time.revision) return;
       const time = await this.parts.requests.read(this.id, this.parts.clock.nowMs() + this.remainingMs);
-      if (time === null || time.revision > this.#repeatedRevision) return this.#follow(time);
-      this.#follow({ ...time, remainingMs: Math.min(time.remainingMs, this.#unsettledTtlMs) });
+      if (time === null || time.revision > this.#repeated.revision) return this.#follow(time);
+      this.#follow({ ...time, remainingMs: Math.min(time.remainingMs, this.#repeated.ttlMs) });
     }).catch(() => undefined);
   }
 
@@ -146,7 +146,10 @@ export class HoldState {
     this.assertHeld();
     // A shorter TTL can take effect although no response arrives.
     if (ttlMs !== undefined) this.#limitTo(ttlMs);
-    const onRepeat = (revision: number): void => void (this.#repeatedRevision = revision);
+    const onRepeat = (revision: number): void => {
+      const earlierMs = revision === this.#repeated.revision ? this.#repeated.ttlMs : Number.POSITIVE_INFINITY;
+      this.#repeated = { revision, ttlMs: Math.min(earlierMs, ttlMs ?? earlierMs) };
+    };
     const time = await this.parts.requests.extend(this.id, { ttlMs, revision: this.#time.revision, onRepeat });
     if (time !== null && hasCode(this.#loss, 'LOCK_NOT_HELD') && this.#loss.details['reason'] === 'expired')
       throw new LockNotHeldError(`${this.name} ${EXTENDED_TOO_LATE}`, { details: this.#loss.details });
