@@ -17,3 +17,16 @@ it.each([[[NEW]], [[NEW, OLD, NEW]]])('shows the night that the deploys of %j at
   await fleet.goTo('02T04:00');
   expect([fleet.starts, await fleet.shown()]).toEqual([['01T03:00'], 'missed: missed']);
 });
+
+it('drops no night of a job that is rolled back before its first run', async () => {
+  const fleet = await CronFleet.start();
+  await fleet.goTo('01T02:00');
+  let replica = await fleet.add({ catchUp: 'all' }, NEW);
+  for (const schedule of [OLD, NEW]) {
+    await fleet.pass(60_000);
+    await replica.client.close();
+    replica = await fleet.add({ catchUp: 'all' }, schedule);
+  }
+  await fleet.goTo('01T04:00');
+  expect([fleet.starts, await fleet.shown()]).toEqual([[], 'ok: -']);
+});

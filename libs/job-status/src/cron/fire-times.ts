@@ -75,8 +75,8 @@ function endOf(former: KnownSchedule, current: readonly KnownSchedule[], lastMs:
   const nextMs = Math.min(...current.map((each) => scheduleOf(each)(Math.max(changeMs, each.sinceMs))));
   const passed = current.flatMap((each) => {
     const passedMs = latestOrNext(scheduleOf(each), { afterMs: previousMs, nowMs: each.sinceMs });
-    // One that has returned after a rollback is as good as new, unless it has fired meanwhile.
-    const isNew = scheduleOf(each)(each.sinceMs) > changeMs;
+    // One that has returned after a rollback is as good as new, unless it has fired meanwhile or the job began with it.
+    const isNew = lastMs > -Infinity ? scheduleOf(each)(each.sinceMs) > changeMs : each.sinceMs >= changeMs;
     return isNew && passedMs <= each.sinceMs ? passedMs : [];
   });
   const formerPeriodMs = firesAt(schedule, previousMs) ? droppedMs - previousMs : schedule(droppedMs) - droppedMs;
