@@ -29,6 +29,7 @@ function setUp(bootstrapToken = '') {
   };
   const early: { reader: { auth: AuthReader } | null } = { reader: null };
   const parts = { options: { nodeId: 'n1', bootstrapToken }, clock, node, early, proposer: log, logger: SILENT };
+  // The fakes have only the members that `attachAccess` uses.
   return { ...attachAccess(parts as unknown as Parameters<typeof attachAccess>[0]), clock, log, node, early };
 }
 

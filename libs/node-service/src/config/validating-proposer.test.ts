@@ -41,6 +41,7 @@ function world() {
   const jobs = inProcessJobs(new ValidatorCache());
   const secrets = new SecretWrites(sealer, reader, async () => undefined, scheduler);
   const proposer = new ValidatingProposer({
+    // The fake has only the two members that the validating proposer calls.
     proposer: { propose, isGated } as unknown as Proposer,
     reader,
     checker: new SchemaChecker({ reader, sealer, jobs, scheduler }),

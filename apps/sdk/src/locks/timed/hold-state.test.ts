@@ -11,6 +11,7 @@ const SHORT_MS = 1_000;
 
 /** A hold at revision 2, whose real requests get their responses from `call`. */
 function holdOn(call: () => Promise<object>, clock: VirtualClock): HoldState {
+  // `call` is typed by operation, which scripted responses cannot follow.
   const requests = new HoldRequests({ call, requestTimeoutMs: 500 } as unknown as RequestPort, clock);
   return new HoldState(
     { clock, requests, suspends: { since: () => null }, ended: () => undefined },
