@@ -7,6 +7,7 @@ import {
   commandOf,
   ENVELOPE_HEADER_BYTES,
   ENVELOPE_NUMBER_LIMIT,
+  envelopeOfStoppedNode,
   incarnationOf,
   isEnvelope,
   leaderTermOf,
@@ -16,6 +17,7 @@ import {
   sequenceOf,
   stampLeaderTerm,
   stampProposedAt,
+  withCommand,
 } from './proposal-envelope.js';
 
 const SLAB = new ByteSlab();
@@ -67,5 +69,52 @@ describe('proposal envelope', () => {
     );
     expect(isEnvelope(short)).toBe(false);
     expect(() => assertEnvelope(short)).toThrow(InvariantViolation);
+  });
+});
+
+describe('the bytes of an envelope', () => {
+  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+  const sealed = (...command: number[]): Uint8Array => {
+    const origin = { incarnation: 0xa1a2a3a4a5a6, sequence: 0xb1b2b3b4b5b6 };
+    const envelope = sealProposal(origin, Uint8Array.from(command), SLAB);
+    stampProposedAt(envelope, 0xd1d2d3d4d5d6);
+    stampLeaderTerm(envelope, 0xc1c2c3c4c5c6);
+    return envelope;
+  };
+  const HEADER = '01a1a2a3a4a5a6b1b2b3b4b5b6c1c2c3c4c5c6d1d2d3d4d5d6';
+
+  it('are those that stored logs and other releases have', () => {
+    expect([hex(sealed()), hex(sealed(0xe1, 0xe2))]).toEqual([HEADER, `${HEADER}e1e2`]);
+    expect(() => assertEnvelope(sealed())).not.toThrow();
+  });
+
+  it('keep their header when the command is replaced, and the first envelope stays as it was', () => {
+    const first = sealed(1, 2, 3);
+    const changed = [[], [9], [9, 8, 7, 6]].map((command) => hex(withCommand(first, Uint8Array.from(command))));
+    expect([...changed, hex(first)]).toEqual([HEADER, `${HEADER}09`, `${HEADER}09080706`, `${HEADER}010203`]);
+  });
+
+  it('differ only in the sequence after resealing', () => {
+    expect(hex(resealProposal(sealed(9), 7))).toBe(`${HEADER.replace('b1b2b3b4b5b6', '000000000007')}09`);
+  });
+
+  it('have no origin if no node ran, so that none takes the entry for its own', () => {
+    const envelope = envelopeOfStoppedNode(Uint8Array.of(9), 0xc1c2c3c4c5c6, 0xd1d2d3d4d5d6);
+    expect(hex(envelope)).toBe(`01${'00'.repeat(12)}c1c2c3c4c5c6d1d2d3d4d5d609`);
+  });
+
+  it.each([-1, 0.5, NaN, Infinity, 2 ** 48])('stay unchanged when the term %d is refused', (term) => {
+    const envelope = sealed();
+    expect(() => stampLeaderTerm(envelope, term)).toThrow(InvariantViolation);
+    expect(hex(envelope)).toBe(HEADER);
+  });
+
+  it.each([
+    [12.9, 12],
+    [-5, 0],
+  ])('hold the wall time %d as %i, so that an odd clock stops no leader', (wallTimeMs, stored) => {
+    const envelope = sealed();
+    stampProposedAt(envelope, wallTimeMs);
+    expect(proposedAtMsOf(envelope)).toBe(stored);
   });
 });

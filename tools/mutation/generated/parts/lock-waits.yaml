@@ -1,8 +1,10 @@
 sources:
   - libs/node-service/src/locks/acquisition.ts
+  - libs/node-service/src/locks/leave-queue.ts
   - libs/node-service/src/locks/waiters.ts
 tests:
   - libs/node-service/src/locks/acquisition
+  - libs/node-service/src/locks/leave-queue
 accepted:
   libs/node-service/src/locks/acquisition.ts:
     - equivalent: '`leave` checks the phase itself.'

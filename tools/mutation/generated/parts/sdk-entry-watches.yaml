@@ -1,0 +1,5 @@
+sources:
+  - apps/sdk/src/locks/entry-watches.ts
+tests:
+  - apps/sdk/src/locks/entry-watch-rounds
+accepted: {}
