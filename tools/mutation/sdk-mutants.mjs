@@ -248,4 +248,13 @@ export const SDK_MUTANTS = [
     replace: '',
     tests: EXCLUSION,
   },
+  {
+    id: 'sdk-warning-quotes-the-last-known-good-file',
+    breaks: 'a part of a secret reaches the log',
+    file: 'apps/sdk/src/config/live/last-known-good.ts',
+    find: "'SyntaxError: it is not JSON'",
+    replace: 'String(error)',
+    tests: ['apps/sdk/src/config/live/last-known-good.isolated.test.ts'],
+    undoes: { release: '1.0.0', fix: 'The warning about a damaged last-known-good file' },
+  },
 ];

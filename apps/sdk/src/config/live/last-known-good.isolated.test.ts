@@ -161,6 +161,17 @@ describe('loading the last good state', () => {
     expect([await file.load(), warnings()]).toEqual([null, [expect.stringContaining(cause)]]);
   });
 
+  it('quotes no part of a secret, whichever character the file has lost', async () => {
+    const { file, store } = fileOf(KEEPS_SECRETS);
+    const text = JSON.stringify({ ...STORED, settings: [{ ...PASSWORD, value: '§§§§' }] });
+    for (let at = 0; at < text.length; at += 1) {
+      store(text.slice(0, at) + text.slice(at + 1));
+      await file.load();
+    }
+    expect(warnings()).toContainEqual(expect.stringContaining('SyntaxError'));
+    expect(warnings().filter((warning) => warning.includes('§'))).toEqual([]);
+  });
+
   it('warns of a file that cannot be read', async () => {
     const { path, file } = fileOf();
     mkdirSync(path, { recursive: true });

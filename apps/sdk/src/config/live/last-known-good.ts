@@ -79,10 +79,9 @@ export class LastKnownGoodFile {
   }
 
   #warn(action: string, error: unknown): void {
-    warnOnce(
-      'LATCHKEY_LAST_KNOWN_GOOD',
-      `${action} the last-known-good file ${this.path}: ${codeOf(error) ?? String(error)}`,
-    );
+    // The parser's message quotes the file, which may hold a secret.
+    const cause = error instanceof SyntaxError ? 'SyntaxError: it is not JSON' : (codeOf(error) ?? String(error));
+    warnOnce('LATCHKEY_LAST_KNOWN_GOOD', `${action} the last-known-good file ${this.path}: ${cause}`);
   }
 }
 
