@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
 import type { Comparison, Operation, TransactionOperation } from '../commands.js';
 import { key } from '../ids.js';
 import { prefixRange, singleKey } from '../mvcc/key-range.js';
@@ -73,6 +74,27 @@ describe('transaction', () => {
     expect(machine.state.revision).toBe(2);
   });
 
+  it.each([BEHAVIOURS.first, CURRENT_BEHAVIOUR])(
+    'succeeds only if all comparisons hold, in version %i',
+    (behaviour) => {
+      const machine = Object.assign(new TestMachine(), { behaviour });
+      machine.run(put('a', ''));
+      expect(machine.do(txn([absent('b'), absent('a')], []))).toMatchObject({ succeeded: false });
+      expect(machine.do(txn([absent('b'), absent('c')], []))).toMatchObject({ succeeded: true });
+    },
+  );
+
+  it('shows none of its writes while it pauses, and all of them once it has an outcome', () => {
+    const machine = new TestMachine({ workPerStep: 0 });
+    const stored = (): string => ['a', 'b', 'c'].filter((name) => machine.state.get(key(name)) !== null).join();
+    machine.run(put('a', ''));
+    const seen: string[] = [];
+    machine.onPause = () => seen.push(stored());
+    machine.run(txn([], [del('a'), put('b', ''), txn([], [put('c', '')])]));
+    expect(seen.length).toBeGreaterThanOrEqual(3);
+    expect([new Set(seen), stored()]).toEqual([new Set(['a']), 'b,c']);
+  });
+
   it('is not refused for an operation of the branch that does not run', () => {
     const machine = new TestMachine();
     expect(machine.do(txn([absent('a')], [], [put('a', '', { leaseId: lease(9) })]))).toMatchObject({
@@ -113,6 +135,23 @@ describe('transaction that writes one key twice, as etcd refuses it', () => {
     const elsewhere = put('locks/y/2', '', { leaseId: lease(2) });
     expect(machine.run(txn([], [...places.slice(0, 1), elsewhere])).grants).toHaveLength(2);
     expect(machine.run(enter('x', 2)).outcomes).toMatchObject([{ type: 'queued', position: 1 }]);
+  });
+
+  it('does not count an update of an entry as entering, nor a key that is no entry', () => {
+    const machine = new TestMachine();
+    const leased = (name: string, number: number) => put(name, '', { leaseId: lease(number) });
+    machine.run(grant(1), grant(2), leased('locks/x/1', 1));
+    const others = [put('locks/x/3', ''), leased('plain/1', 1), leased('plain/2', 2)];
+    expect(machine.do(txn([], [leased('locks/x/1', 1), leased('locks/x/2', 2), ...others]))).toMatchObject({
+      succeeded: true,
+    });
+  });
+
+  it('counts an entry that a nested transaction makes in the same queue', () => {
+    const machine = new TestMachine();
+    machine.run(grant(1), grant(2));
+    const place = (number: number) => put(`locks/x/${number}`, '', { leaseId: lease(number) });
+    expect(machine.do(txn([], [place(1), txn([], [place(2)])]))).toMatchObject({ code: 'DUPLICATE_KEY' });
   });
 });
 

@@ -6,7 +6,7 @@ import { prefixRange } from '../mvcc/key-range.js';
 import { MAX_ENDED_LEASES } from '../limits.js';
 import { AttachedKeys, NewClusterRows } from './new-cluster-rows.js';
 import { raiseRevisions, RESTORE_REVISION_STEP } from './raise-revisions.js';
-import { decodeMeta } from '../rows/section-rows.js';
+import { decodeMeta, decodeNumberedKey } from '../rows/section-rows.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import type { StateMachine } from '../state-machine.js';
 import { applyStep, workloads } from '../test-support/arbitrary-workload.js';
@@ -14,6 +14,8 @@ import { LEASES } from '../test-support/arbitrary-history.js';
 import { del, enter, grant, lease, put, revoke, text } from '../test-support/commands.js';
 import { everythingReadable } from '../test-support/everything-readable.js';
 import { expectSame } from '../test-support/expect-same.js';
+import { Fleet, starting } from '../test-support/fleet.js';
+import { timedEnter } from '../test-support/lock-commands.js';
 import { rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
@@ -25,14 +27,16 @@ const ORDERS = { name: 'orders', host: 'pod-1', pid: 7, version: '0.3.0', labels
 
 const register = (number: number): Command => ({ type: 'instanceRegister', leaseId: lease(number), instance: ORDERS });
 
+type Kept = ConstructorParameters<typeof NewClusterRows>[2];
+
 /** Converts a backup's rows page by page, as a restore does. */
-function newRowsOf(rows: readonly StateRow[], pageRows = 3): StateRow[] {
+function newRowsOf(rows: readonly StateRow[], pageRows = 3, kept: Kept = {}): StateRow[] {
   const [first] = rows;
   const raised = first === undefined ? null : raiseRevisions(decodeMeta(first));
   if (raised === null) throw new Error('no rows, or no room');
   const attached = new AttachedKeys();
   attached.note(rows);
-  const next = new NewClusterRows(raised, attached);
+  const next = new NewClusterRows(raised, attached, kept);
   const pages: StateRow[] = [];
   for (let start = 0; start < rows.length; start += pageRows)
     pages.push(...next.take(rows.slice(start, start + pageRows)));
@@ -120,6 +124,42 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
     expect(newMachine(rows).state.historyId).toBe(historyId);
     const { state } = newMachine(newRowsOf(rows));
     expect([state.historyId, state.clusterVersion, state.quotaBytes]).toEqual([null, 5, 7]);
+    expect(newMachine(newRowsOf(rows, 3, { keepsHistoryId: true })).state.historyId).toBe(historyId);
+  });
+
+  it('drops readers, roll-outs and sessions', () => {
+    const old = new Fleet().join(1);
+    old.run(starting({ 'limits/max': '5' }));
+    for (const acknowledged of [0, 1]) old.session(1, acknowledged, new Map([[acknowledged + 1, put('a', '1')]]));
+    const { readers, rollouts, rolloutWrites, rolloutParticipants, sessions, sessionOutcomes } = SECTIONS;
+    const dropped = [readers, rollouts, rolloutWrites, rolloutParticipants, sessions, sessionOutcomes];
+    const foundIn = (rows: readonly StateRow[]) => dropped.filter((each) => rows.some((row) => row.key[0] === each));
+    const rows = rowsOf(old.state);
+    expect([foundIn(rows), foundIn(newRowsOf(rows))]).toEqual([dropped, []]);
+  });
+
+  it('drops a timed hold, unless it is told to keep those', () => {
+    const old = new TestMachine();
+    old.run(grant(1), timedEnter('x', 1, 11));
+    const rows = rowsOf(old.state);
+    const queued = (kept: Kept): number => newMachine(newRowsOf(rows, 3, kept)).state.queue('locks', 'x').length;
+    expect([queued({}), queued({ keepsTimedHolds: true })]).toEqual([0, 1]);
+  });
+
+  it('is not made from rows of an unknown section', () => {
+    const rows = [...rowsOf(new Fleet().join(1).state), { key: Uint8Array.of(255), value: Uint8Array.of() }];
+    expect(() => newRowsOf(rows)).toThrow('unknown section 255');
+  });
+
+  it('numbers the leases that it ends after those that had ended, also if no row follows them', () => {
+    const old = new TestMachine();
+    old.run(grant(1), grant(2), grant(3), grant(4), revoke(1), revoke(2), revoke(3));
+    const isEnded = (row: StateRow): boolean => row.key[0] === SECTIONS.endedLeases;
+    const rows = rowsOf(old.state).filter((row) => (row.key[0] ?? 0) <= SECTIONS.endedLeases);
+    // A cluster that has run for long has forgotten its first leases.
+    const ended = newRowsOf(rows.toSpliced(rows.findIndex(isEnded), 1)).filter(isEnded);
+    expect(ended.map((row) => decodeNumberedKey(row.key))).toEqual([1, 2, 3]);
+    expect(ended.map(({ value }) => value.at(-1))).toEqual([2, 3, 4]);
   });
 
   it('is the same on every node, whatever comes afterwards', () => {

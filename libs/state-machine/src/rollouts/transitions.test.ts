@@ -8,7 +8,7 @@ import { key } from '../ids.js';
 import { del, delPrefix, enter, grant, lease, leave, put, revoke } from '../test-support/commands.js';
 import { APP, joining, reading, starting } from '../test-support/fleet.js';
 import { issue, revokeToken, role } from '../test-support/secured-machine.js';
-import { CHANGE, checking, READ, StagedFleet } from '../test-support/staged-fleet.js';
+import { auditOf, CHANGE, checking, READ, StagedFleet } from '../test-support/staged-fleet.js';
 import type { Entry } from './canary-choice.js';
 import { ASKED } from './rollout.js';
 import { inBatches } from './transitions.js';
@@ -27,11 +27,6 @@ const schema = (
   candidateRevision,
 });
 const between = (start: string, end: string | null): Command => ({ ...delPrefix(''), range: { start, end } });
-const auditOf = ({ state }: StagedFleet): string[] =>
-  [...state.auth.audit.entries()]
-    .filter(({ action }) => /^(rollout|config)\./.test(action))
-    .sort((one, other) => one.id - other.id)
-    .map(({ identity, action, target, detail }) => `${identity} ${action} ${target} ${detail}`);
 
 describe('a promotion', () => {
   it('stores and deletes under one revision, and no pause shows a part of it', () => {

@@ -11,7 +11,7 @@ export const CHANGE = { 'limits/max': '5', 'limits/min': '1' };
 export const READ = { permission: 'read', resource: 'config', name: '*' } as const;
 const WRITE = { permission: 'write', resource: 'config', name: '*' } as const;
 
-type Options = Parameters<typeof starting>[2] & Partial<Pick<CheckStartCommand, 'isPlan' | 'isStrict'>>;
+type Options = Parameters<typeof starting>[2] & Partial<Pick<CheckStartCommand, 'isPlan' | 'isStrict' | 'ifRunning'>>;
 
 export const checking = (
   options: Options,
@@ -92,3 +92,9 @@ export class StagedFleet extends Fleet {
       .join();
   }
 }
+
+export const auditOf = ({ state }: StagedFleet): string[] =>
+  [...state.auth.audit.entries()]
+    .filter(({ action }) => /^(rollout|config)\./.test(action))
+    .sort((one, other) => one.id - other.id)
+    .map(({ identity, action, target, detail }) => `${identity} ${action} ${target} ${detail}`);
