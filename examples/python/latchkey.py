@@ -19,6 +19,7 @@ import queue
 import random
 import socket
 import ssl
+import sys
 import threading
 import time
 import uuid
@@ -303,7 +304,8 @@ class _Lease:
 
     def leave(self, name: str, caller: str, lock: Lock | None, until: float) -> bool:
         """Ends what `join` began. Returns False if the cluster says that the lock was no longer held."""
-        if self.is_inherited():
+        # Python leaves an open block at its exit, when a thread that `close` has woken may have died inside a mutex.
+        if self.is_inherited() or (sys.is_finalizing() and self._nodes.closed.is_set()):
             return False
         is_settled, was_held = False, True
         try:
@@ -793,10 +795,11 @@ def _in_background(task: Callable[..., None], *arguments: object) -> threading.E
         finally:
             done.set()
 
-    try:
-        threading.Thread(target=run, name="latchkey-request", daemon=True).start()
-    except RuntimeError:  # Python 3.12 starts no thread in an `atexit` handler
-        run()
+    if not sys.is_finalizing():  # then `start` would wait for ever, before Python 3.12
+        with suppress(RuntimeError):  # Python 3.12 starts no thread in an `atexit` handler
+            threading.Thread(target=run, name="latchkey-request", daemon=True).start()
+            return done
+    run()
     return done
 
 

@@ -21,10 +21,12 @@ afterAll(async () => {
 });
 
 /** Runs `body` while Python holds the lock `name`. */
-function holding(name: string, body: string, url = node.url): Program {
-  const script = `import os, time, latchkey
+const holding = (name: string, body: string, url = node.url): Program =>
+  running(`import os, time, latchkey
 with latchkey.Client(["${url}"], ttl=60, timeout=60) as client, client.lock("${name}", wait=600) as lock:${body}
-  os._exit(0)`;
+  os._exit(0)`);
+
+function running(script: string): Program {
   const env = { ...process.env, PYTHONPATH: join(import.meta.dirname, '../../../examples/python') };
   const python = new Program('python3', ['-Buc', script], { env });
   onTestFinished(async () => void (await python.stop()));
@@ -36,6 +38,19 @@ it('after a fork, only the parent holds the lock', async () => {
   if os.fork() != 0: os.wait()
   print(lock.lost.is_set())`;
   expect(await holding('forked', body).ended).toMatchObject({ stdout: 'True\nFalse\n' });
+});
+
+it.each(['open', 'closed'])('a process that never leaves the block exits, with its client %s', async (state) => {
+  // At its exit, Python ends each daemon thread wherever it is, also inside a mutex. The alarm ends a hang.
+  const python = running(`import contextlib, signal, latchkey
+client, held = latchkey.Client(["${node.url}"], ttl=60, timeout=60), contextlib.ExitStack()
+held.enter_context(client.lock("kept ${state}"))
+if "${state}" == "closed":
+  client.close()
+  client._nodes._mutex.acquire()
+signal.alarm(50)`);
+  expect(await python.ended).toEqual({ code: 0, stdout: '', stderr: '' });
+  expect((await latchkey.lock(`kept ${state}`).inspect()).holders).toEqual([]);
 });
 
 it('a sleep of macOS, which only CLOCK_MONOTONIC counts, ends the hold', async () => {
