@@ -60,7 +60,7 @@ for (const [name, node, tags] of [
     ];
     for (const client of clients) expect(await client.ended).toMatchObject({ code: 0, stderr: '' });
     expect(await server.stop()).toBe(0);
-    for (const [program, maxBytes] of Object.entries({ node: 6.9 * MB, cli: 1.6 * MB, sdk: 1.17 * MB })) {
+    for (const [program, maxBytes] of Object.entries({ node: 6.9 * MB, cli: 1.6 * MB, sdk: 1.2 * MB })) {
       const { urls, bytes } = loaded(join(folder, program));
       expect(urls).toContain('node:http');
       expect
