@@ -29,7 +29,7 @@ async function tryPart(part, sources, tests) {
       const outcome = accepted.get(`${file}: ${name}`) ?? (await trials.of(id));
       accepted.delete(`${file}: ${name}`);
       counts[outcome] += 1;
-      if (outcome === 'survives' || outcome === 'unreached') console.log(`${outcome} ${file}:${line}: ${name}`);
+      if (['hangs', 'survives', 'unreached'].includes(outcome)) console.log(`${outcome} ${file}:${line}: ${name}`);
     }
   }
   await trials.close();
@@ -48,8 +48,9 @@ const prefixesOf = (word) => PARTS[word]?.sources ?? [word];
 const mutable = paths.filter(
   (path) => isSource(path) && Object.values(PARTS).some(({ sources }) => startsWithAny(path, sources)),
 );
-if (!words.every((word) => mutable.some((path) => startsWithAny(path, prefixesOf(word))))) {
-  console.error(USAGE);
+const unknown = words.find((word) => !mutable.some((path) => startsWithAny(path, prefixesOf(word))));
+if (unknown !== undefined) {
+  console.error(`${unknown} names no source of a part; a path starts at the repository's root\n\n${USAGE}`);
   process.exit(2);
 }
 const folder = mkdtempSync(join(tmpdir(), 'latchkey-mutants-'));

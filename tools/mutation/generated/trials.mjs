@@ -12,6 +12,7 @@ const LOADING_MS = 6_000;
 const BASELINE_TIMEOUT_MS = 300_000;
 
 const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
+const timeLimitOf = (tests) => MIN_TIMEOUT_MS + TIMEOUT_FACTOR * sum(tests.map(({ ms }) => ms));
 
 /** Tries mutants against the tests that reach them. */
 export class Trials {
@@ -43,8 +44,8 @@ export class Trials {
     const runs = this.#runsFor(mutantId);
     for (const run of runs) {
       let verdict = await this.#ask(run);
-      if (verdict.state === 'failed' && !(await this.#passesWithout(run, verdict))) {
-        // An earlier mutant has left something behind.
+      if (verdict.state === 'unclear' || (verdict.state === 'failed' && !(await this.#passesWithout(run, verdict)))) {
+        // An earlier mutant may have left something behind, or the machine has become slow.
         await this.close();
         verdict = await this.#ask(run);
         await this.close();
@@ -58,9 +59,12 @@ export class Trials {
 
   /** @throws Error if the tests fail in a new worker without the mutant */
   async #ask(run) {
-    // A slow start must not look like a hang.
-    if (!this.#isStarted) await this.#expectPass({ file: run.file, testIds: run.testIds });
-    const verdict = await this.#judge.ask(run, LOADING_MS + run.timeoutMs);
+    // A slow start or a slow machine must not look like a hang.
+    const { tests } = this.#isStarted
+      ? { tests: [] }
+      : await this.#expectPass({ file: run.file, testIds: run.testIds });
+    const timeoutMs = Math.max(run.timeoutMs, timeLimitOf(tests));
+    const verdict = await this.#judge.ask({ ...run, timeoutMs }, LOADING_MS + timeoutMs);
     this.#isStarted = verdict.state !== 'unclear';
     return verdict;
   }
@@ -88,7 +92,7 @@ export class Trials {
         .map((group) => {
           const ms = sum(group.map((test) => test.ms));
           const hitCount = sum([hitsOutside, ...group.map(({ hits }) => hits)].map((hits) => hits[mutantId] ?? 0));
-          const limits = { hitLimit: HIT_FACTOR * (hitCount + 10), timeoutMs: MIN_TIMEOUT_MS + TIMEOUT_FACTOR * ms };
+          const limits = { hitLimit: HIT_FACTOR * (hitCount + 10), timeoutMs: timeLimitOf(group) };
           const rank = file === this.#lastKiller ? ms / 10 : ms;
           return { file, testIds: group.map(({ id }) => id), mutantId, loadWith, rank, ...limits };
         });
