@@ -16,7 +16,8 @@ async function bundleClient(): Promise<Record<string, string>> {
     input: [path('client.mjs'), path('../../../apps/sdk/src/node/heartbeat.worker.ts')],
     platform: 'node',
     tsconfig: path('../../../tsconfig.json'),
-    external: ['bufferutil', 'utf-8-validate', 'supports-color'],
+    // The SDK works without these, and a ConfigMap holds only 1 MiB.
+    external: ['bufferutil', 'utf-8-validate', 'supports-color', 'class-validator', 'class-transformer'],
     write: false,
     output: { minify: true },
   });
