@@ -146,6 +146,8 @@ class Client:
 
     def close(self) -> None:
         """Ends this process's live settings and releases its locks, so let the threads that hold one finish first."""
+        if sys.is_finalizing():  # see `_Lease.leave`
+            return
         self._notice_fork()
         with self._mutex:
             for lease in self._leases:
@@ -304,8 +306,9 @@ class _Lease:
 
     def leave(self, name: str, caller: str, lock: Lock | None, until: float) -> bool:
         """Ends what `join` began. Returns False if the cluster says that the lock was no longer held."""
-        # Python leaves an open block at its exit, when a thread that `close` has woken may have died inside a mutex.
-        if self.is_inherited() or (sys.is_finalizing() and self._nodes.closed.is_set()):
+        # Python leaves an open block as it finalizes. Then no thread starts, one may have died inside a mutex, and
+        # files may not be flushed yet. So the lease is left to expire.
+        if self.is_inherited() or sys.is_finalizing():
             return False
         is_settled, was_held = False, True
         try:
@@ -795,11 +798,10 @@ def _in_background(task: Callable[..., None], *arguments: object) -> threading.E
         finally:
             done.set()
 
-    if not sys.is_finalizing():  # then `start` would wait for ever, before Python 3.12
-        with suppress(RuntimeError):  # Python 3.12 starts no thread in an `atexit` handler
-            threading.Thread(target=run, name="latchkey-request", daemon=True).start()
-            return done
-    run()
+    try:
+        threading.Thread(target=run, name="latchkey-request", daemon=True).start()
+    except RuntimeError:  # Python 3.12 starts no thread in an `atexit` handler
+        run()
     return done
 
 

@@ -40,17 +40,20 @@ it('after a fork, only the parent holds the lock', async () => {
   expect(await holding('forked', body).ended).toMatchObject({ stdout: 'True\nFalse\n' });
 });
 
-it.each(['open', 'closed'])('a process that never leaves the block exits, with its client %s', async (state) => {
-  // At its exit, Python ends each daemon thread wherever it is, also inside a mutex. The alarm ends a hang.
-  const python = running(`import contextlib, signal, latchkey
-client, held = latchkey.Client(["${node.url}"], ttl=60, timeout=60), contextlib.ExitStack()
-held.enter_context(client.lock("kept ${state}"))
-if "${state}" == "closed":
-  client.close()
-  client._nodes._mutex.acquire()
+it.each([
+  ['nothing else', 1, ''],
+  ['a thread in a mutex', 1, 'client._nodes._mutex.acquire()'],
+  ['a destructor that closes', 1, 'closer = type("Closer", (), {"__del__": client.close})()'],
+  ['an exit handler that closes', 0, 'atexit.register(client._nodes._mutex.acquire); atexit.register(client.close)'],
+])('a process that never leaves the block exits, with %s', async (name, holders, statement) => {
+  // At its exit, Python ends each daemon thread wherever it is. The alarm ends a hang.
+  const python = running(`import atexit, contextlib, signal, latchkey
+client, held = latchkey.Client(["${node.url}"], ttl=600, timeout=60), contextlib.ExitStack()
+held.enter_context(client.lock("${name}"))
+${statement}
 signal.alarm(50)`);
   expect(await python.ended).toEqual({ code: 0, stdout: '', stderr: '' });
-  expect((await latchkey.lock(`kept ${state}`).inspect()).holders).toEqual([]);
+  expect((await latchkey.lock(name).inspect()).holders).toHaveLength(holders);
 });
 
 it('a sleep of macOS, which only CLOCK_MONOTONIC counts, ends the hold', async () => {
