@@ -42,9 +42,21 @@ it.each([[[]], [['--json']]])('a sweep with %j fails with a command that replays
   });
 });
 
+it('a sweep that runs no seed fails', async () => {
+  expect(await start('.ci/sweep', ['network', '0', '--seeds', '5..1']).ended).toMatchObject({ code: 1 });
+});
+
+it('a part with a source that does not exist is refused', async () => {
+  const part = { sources: ['libs/raft/src/reads.ts', 'libs/raft/src/moved.ts'], tests: [], accepted: {} };
+  writeFileSync(join(copy, 'tools/mutation/generated/parts/moved.yaml'), JSON.stringify(part));
+  const { code, stderr } = await start(process.execPath, ['tools/mutation/generated/main.mjs', 'moved']).ended;
+  expect([code, stderr]).toEqual([2, expect.stringContaining('libs/raft/src/moved.ts names no source')]);
+});
+
 it.each([
-  ['waits', 'await new Promise((resolve) => setTimeout(resolve, 2_000))'],
-  ['blocks', 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 9_000)'],
+  ['stalls', 'if (run === 4) await new Promise((resolve) => setTimeout(resolve, 2_000))'],
+  ['waits', 'if (run >= 4) await new Promise((resolve) => setTimeout(resolve, 2_000))'],
+  ['blocks', 'if (run >= 4) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 9_000)'],
 ])('a test that suddenly %s kills no generated mutant', async (name, delay) => {
   const part = { sources: [`libs/bytes/src/${name}.ts`], tests: [`libs/bytes/src/${name}.`], accepted: {} };
   writeFileSync(join(copy, `tools/mutation/generated/parts/${name}.yaml`), JSON.stringify(part));
@@ -57,7 +69,8 @@ import { touch } from './${name}.js';
 it('asserts nothing', async () => {
   touch();
   appendFileSync('${name}', 'x');
-  if (statSync('${name}').size > 3) ${delay};
+  const run = statSync('${name}').size;
+  ${delay};
 });`,
   );
   expect(await start(process.execPath, ['tools/mutation/generated/main.mjs', name]).ended).toMatchObject({

@@ -48,7 +48,7 @@ const prefixesOf = (word) => PARTS[word]?.sources ?? [word];
 const mutable = paths.filter(
   (path) => isSource(path) && Object.values(PARTS).some(({ sources }) => startsWithAny(path, sources)),
 );
-const unknown = words.find((word) => !mutable.some((path) => startsWithAny(path, prefixesOf(word))));
+const unknown = words.flatMap(prefixesOf).find((prefix) => !mutable.some((path) => path.startsWith(prefix)));
 if (unknown !== undefined) {
   console.error(`${unknown} names no source of a part; a path starts at the repository's root\n\n${USAGE}`);
   process.exit(2);

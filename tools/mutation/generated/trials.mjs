@@ -12,6 +12,7 @@ const LOADING_MS = 6_000;
 const BASELINE_TIMEOUT_MS = 300_000;
 
 const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
+const isLate = ({ state, detail }) => state === 'unclear' || /timed out in/.test(detail);
 const timeLimitOf = (tests) => MIN_TIMEOUT_MS + TIMEOUT_FACTOR * sum(tests.map(({ ms }) => ms));
 
 /** Tries mutants against the tests that reach them. */
@@ -44,7 +45,7 @@ export class Trials {
     const runs = this.#runsFor(mutantId);
     for (const run of runs) {
       let verdict = await this.#ask(run);
-      if (verdict.state === 'unclear' || (verdict.state === 'failed' && !(await this.#passesWithout(run, verdict)))) {
+      if (isLate(verdict) || (verdict.state === 'failed' && !(await this.#passesWithout(run, verdict)))) {
         // An earlier mutant may have left something behind, or the machine has become slow.
         await this.close();
         verdict = await this.#ask(run);
@@ -52,7 +53,7 @@ export class Trials {
       }
       if (verdict.state === 'passed') continue;
       this.#lastKiller = run.file;
-      return verdict.state === 'unclear' || /timed out in|Hit count limit/.test(verdict.detail) ? 'hangs' : 'killed';
+      return isLate(verdict) || /Hit count limit/.test(verdict.detail) ? 'hangs' : 'killed';
     }
     return runs.length === 0 ? 'unreached' : 'survives';
   }
