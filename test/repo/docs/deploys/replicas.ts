@@ -16,6 +16,11 @@ type Edit = (source: string) => string;
 
 export const NEEDED = ['linux', 'postgres', 'bash', 'curl', 'psql', 'python3'];
 const UNTIL_LISTENING = 'until (: > /dev/tcp/127.0.0.1/$PORT) 2> /dev/null; do sleep 0.1; done';
+/** Serves the controllers of a page that shows no `main.ts`; see launch.mjs. */
+const NEST_MAIN = {
+  'served/main.ts': readFileSync(join(ROOT, 'examples/commonjs-nest/src/main.ts'), 'utf8'),
+  'served/app.module.js': 'export const AppModule = globalThis.ExampleModule;',
+};
 
 export function withStep({ before, resource = '' }: Service): Edit {
   const step = `step(${resource})`;
@@ -45,10 +50,11 @@ export class Replicas {
       if (terminal === undefined || own === undefined) return [];
       command = own.language === 'sh' ? own.text : 'node node_modules/launch.mjs own.js --stay';
       const { terminal: _, ...saved } = { ...own, file: `own.${own.language}` };
-      return [...preparations(page, own), saved].map((block) => ({
+      const edited = [...preparations(page, own), saved].map((block) => ({
         ...block,
         text: edit(block.text).replace(/\.listen\(\d+/, '.listen(process.env.PORT'),
       }));
+      return [...edited, ...Object.entries(NEST_MAIN).map(([file, text]) => ({ ...saved, file, text }))];
     });
     await run.step({ path, place: name, line: 0, language: 'sh', text: setup });
     return new Replicas(run, await adminOf(run, node.endpoints), command || (await build(run, path, edit)));

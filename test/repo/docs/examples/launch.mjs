@@ -1,5 +1,5 @@
 // Runs one `ts` or `js` block of a page: `node launch.mjs <module> [--stay]`. The test copies this file into the page's project.
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 
@@ -26,7 +26,7 @@ if (borrows('pool') || (source.includes('(pool,') && !source.includes('const poo
 
 const exported = Object.values(await import(pathToFileURL(file).href));
 const classes = exported.filter((value) => typeof value === 'function' && /^class\b/.test(String(value)));
-if (classes.length > 0 && !source.includes('NestFactory')) closers.unshift(await startInNest(classes));
+if (classes.length > 0 && !source.includes('NestFactory')) closers.unshift(...(await startInNest(classes)));
 
 const end = async () => {
   for (const close of closers) await close();
@@ -37,7 +37,7 @@ console.log('[example started]');
 if (stay === undefined) await end();
 else if (closers.length > 0) for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => void end());
 
-/** Starts the classes that a block exports as the modules, controllers and providers of an application. */
+/** Starts the classes that a block exports as the modules, controllers and providers of an application. Returns what closes it. */
 async function startInNest(types) {
   const { Module } = await import('@nestjs/common');
   const { NestFactory } = await import('@nestjs/core');
@@ -50,7 +50,13 @@ async function startInNest(types) {
   // oxlint-disable-next-line typescript/no-extraneous-class -- A Nest module is an empty class.
   class ExampleModule {}
   Module(declared)(ExampleModule);
+  // A test of stopping supplies the manual's main.ts, which handles the signals itself.
+  if (controllers.length > 0 && existsSync('served/main.js')) {
+    globalThis.ExampleModule = ExampleModule;
+    await import(pathToFileURL('served/main.js').href);
+    return [];
+  }
   const app = await NestFactory.create(ExampleModule, { logger: ['error', 'warn'], abortOnError: false });
   await (stay !== undefined && controllers.length > 0 ? app.listen(process.env.PORT, '127.0.0.1') : app.init());
-  return () => app.close();
+  return [() => app.close()];
 }
