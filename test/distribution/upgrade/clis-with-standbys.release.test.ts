@@ -2,13 +2,16 @@
 import { expect, it } from 'vitest';
 import { startPair } from '../../e2e/standby/pair.js';
 import { runCli } from '../../support/cli.js';
-import { RELEASE_0_1, RELEASE_0_5, RELEASES } from './released-build.js';
+import { RELEASE_0_1, RELEASE_0_5, RELEASE_0_9, RELEASES } from './released-build.js';
+
+const NOTE = 'With standbys, each endpoint answers for the one active process, so their rows show the same leader.\n';
 
 it('lets every released CLI examine a pair, and guard its restart', async () => {
   const { active, standby } = await startPair();
   const endpoints = [standby.url, active.url];
   for (const release of RELEASES) {
-    expect(await runCli(endpoints, ['status'], release.cli), release.version).toMatchObject({ code: 0, stderr: '' });
+    const stderr = RELEASES.indexOf(release) < RELEASES.indexOf(RELEASE_0_9) ? '' : NOTE;
+    expect(await runCli(endpoints, ['status'], release.cli), release.version).toMatchObject({ code: 0, stderr });
     if (release === RELEASE_0_1) continue;
     const { stdout } = await runCli(endpoints, ['doctor'], release.cli);
     expect(stdout).toContain('Examined n1');

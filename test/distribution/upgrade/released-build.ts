@@ -60,6 +60,7 @@ export const RELEASE_0_4 = named('0.4.0');
 export const RELEASE_0_5 = named('0.5.0');
 export const RELEASE_0_6 = named('0.6.0');
 export const RELEASE_0_7 = named('0.7.0');
+export const RELEASE_0_9 = named('0.9.0');
 
 /** Typed as the current SDK: call only what the release had. */
 export function importReleasedSdk({ sdk }: Release = RELEASE_0_1): Promise<typeof Sdk> {
