@@ -17,7 +17,6 @@ export const WORKLOAD_NAMES = {
   sessions: (count: number) => `${count.toLocaleString('en-US')} idle sessions`,
   restart: (keys: number) => `restart with ${keys.toLocaleString('en-US')} keys`,
   idle: 'idle',
-  memory: 'under load',
   loaded: 'right after 15 puts on each key',
   rested: 'at rest, after 15 puts on each key',
 } as const;

@@ -19,7 +19,8 @@ export type PublishedData = Origin & {
 
 export type Figure = readonly [label: string, workload: string, quantity: Quantity];
 
-const { load, fleet, contended, leaderKilled, largeTakeover, idle, memory, replicas, replicaOutage } = WORKLOAD_NAMES;
+const { load, fleet, contended, leaderKilled, largeTakeover, idle, loaded, rested, replicas, replicaOutage } =
+  WORKLOAD_NAMES;
 
 const keysText = (count: number): string => `${count.toLocaleString('en-US')} keys`;
 
@@ -27,7 +28,7 @@ const LOCK_RATE: Figure = ['Lock pairs a second, 64 clients', fleet('lock and un
 const LOCK_TIME: Figure = ['One lock pair, median', load('lock and unlock', 1), 'p50Ms'];
 const HANDOFFS: Figure = ['Handoffs a second, 32 waiters', contended, 'perSecond'];
 const PAUSE: Figure = [`Pause of writes, leader killed, ${keysText(ROUND_KEYS)}`, leaderKilled, 'gapMs'];
-const MEMORY: Figure = ['Memory of all servers under load', memory, 'memoryMiB'];
+const MEMORY: Figure = ['Memory of all servers after 150,000 puts', loaded, 'memoryMiB'];
 
 export const CHANGE: Figure = ['A change reaches 1,000 replicas', replicas(1_000, 'setting'), 'lastReplicaMs'];
 export const OUTAGE: Figure = ['Until all replicas are current', replicaOutage, 'lastReplicaMs'];
@@ -55,6 +56,7 @@ export const TABLES = {
     [`… pause with ${keysText(LARGE_KEYS)}`, largeTakeover, 'gapMs'],
     ['Idle CPU, of one core', idle, 'cpuPercent'],
     MEMORY,
+    ['… 75 s later', rested, 'memoryMiB'],
     ['… when new and idle', idle, 'memoryMiB'],
   ],
   delayed: [LOCK_TIME, HANDOFFS],

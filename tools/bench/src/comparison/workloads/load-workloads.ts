@@ -1,4 +1,3 @@
-import { measureMemory } from '../cpu-meter.js';
 import { ABILITY_OF, WORKLOAD_NAMES, type LoadOperation } from '../workload-names.js';
 import { DURABLE_SYSTEMS, LATCHKEY_SYSTEMS, LOAD_TURN_MS, type Workload } from '../workload.js';
 import { callerOf, loadTrial, prepare } from './load-trial.js';
@@ -40,22 +39,7 @@ export const LOAD_WORKLOADS: readonly Workload[] = [
   { ...oneClient('get', 512), isOptional: true },
 ];
 
-const heaviestPuts = oneClient('put', 512);
-
-/** Also reads the memory at the end of each turn, before an idle runtime can return any. */
-export const heaviestLoad: Workload = {
-  ...heaviestPuts,
-  start: async (context) => {
-    const trial = await heaviestPuts.start(context);
-    return {
-      ...trial,
-      turn: async (durationMs) => [
-        ...(await trial.turn(durationMs)),
-        ...(await measureMemory(context.cluster, WORKLOAD_NAMES.memory)),
-      ],
-    };
-  },
-};
+export const heaviestLoad: Workload = oneClient('put', 512);
 
 export const GROWTH_WORKLOADS: readonly Workload[] = (['put', 'get'] as const).map((operation) => ({
   ...oneClient(operation, 64, WORKLOAD_NAMES.growth(operation)),

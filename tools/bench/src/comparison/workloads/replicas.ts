@@ -19,7 +19,7 @@ const replicas = (count: number, following: Following): Workload => ({
   needs: ['watch'],
   systems: following === 'setting' ? ['latchkey', 'etcd', 'zookeeper'] : ['latchkey'],
   isOptional: true,
-  turnMs: 10 * CHANGE_INTERVAL_MS,
+  turnMs: 20 * CHANGE_INTERVAL_MS,
   maxRounds: 3,
   start: async ({ cluster, client, settings }) => {
     const fleet = await ReplicaFleet.open(cluster, client, count, following);

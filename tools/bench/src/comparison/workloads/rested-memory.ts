@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { measureMemory } from '../cpu-meter.js';
-import { LATCHKEY_SYSTEMS, type Workload } from '../workload.js';
+import { DURABLE_SYSTEMS, type Workload } from '../workload.js';
 import { WORKLOAD_NAMES } from '../workload-names.js';
 import { callerOf, fill } from './load-trial.js';
 
@@ -14,7 +14,7 @@ export const restedMemory: Workload = {
   title: WORKLOAD_NAMES.rested,
   stage: 'rest',
   needs: ['kv'],
-  systems: [...LATCHKEY_SYSTEMS, 'lease-table', 'etcd'],
+  systems: DURABLE_SYSTEMS,
   maxRounds: 1,
   start: async ({ cluster, client, keys, settings }) => {
     await fill({ client, keys });
