@@ -183,7 +183,7 @@ export const SLOW_NETWORK_MUTANTS = [
     file: 'libs/raft/src/log/durability.ts',
     find: 'if (this.pending[0] !== undefined) this.pending[0].dueSinceMs = nowMs;',
     replace: '',
-    tests: slowStores('costs no call|every node ready'),
+    tests: ['libs/raft/src/log/durability-timing.test.ts'],
   },
   {
     id: 'stall-ignores-other-stores',
