@@ -146,7 +146,7 @@ class Client:
 
     def close(self) -> None:
         """Ends this process's live settings and releases its locks, so let the threads that hold one finish first."""
-        if sys.is_finalizing():  # see `_Lease.leave`
+        if self._nodes.would_hang():
             return
         self._notice_fork()
         with self._mutex:
@@ -306,10 +306,10 @@ class _Lease:
 
     def leave(self, name: str, caller: str, lock: Lock | None, until: float) -> bool:
         """Ends what `join` began. Returns False if the cluster says that the lock was no longer held."""
-        # Python leaves an open block as it finalizes. Then no thread starts, one may have died inside a mutex, and
-        # files may not be flushed yet. So the lease is left to expire.
-        if self.is_inherited() or sys.is_finalizing():
+        if self.is_inherited():
             return False
+        if self._nodes.would_hang():  # the lease is left to expire
+            return True
         is_settled, was_held = False, True
         try:
             if lock is not None:
@@ -584,6 +584,10 @@ class _Nodes:
 
     def is_inherited(self) -> bool:
         return self._pid != os.getpid()
+
+    def would_hang(self) -> bool:
+        """While Python finalizes, no thread starts before 3.12, and one that `close` woke may have died in a mutex."""
+        return sys.is_finalizing() and (sys.version_info < (3, 12) or self.closed.is_set())
 
     def for_child(self) -> _Nodes:
         """A copy, so that the parent's leases and threads, which refer to this one, can send nothing."""

@@ -32,6 +32,7 @@ const PROGRAMS = [
   'ps',
   'psql',
   'python3',
+  'python3.12',
   'script',
   'tini',
   'bash',

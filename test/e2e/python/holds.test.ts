@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createConnection, createServer, type AddressInfo, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { Program } from '../../support/launcher/program.js';
 
@@ -26,9 +26,9 @@ const holding = (name: string, body: string, url = node.url): Program =>
 with latchkey.Client(["${url}"], ttl=60, timeout=60) as client, client.lock("${name}", wait=600) as lock:${body}
   os._exit(0)`);
 
-function running(script: string): Program {
+function running(script: string, program = 'python3'): Program {
   const env = { ...process.env, PYTHONPATH: join(import.meta.dirname, '../../../examples/python') };
-  const python = new Program('python3', ['-Buc', script], { env });
+  const python = new Program(program, ['-Buc', script], { env });
   onTestFinished(async () => void (await python.stop()));
   return python;
 }
@@ -40,20 +40,28 @@ it('after a fork, only the parent holds the lock', async () => {
   expect(await holding('forked', body).ended).toMatchObject({ stdout: 'True\nFalse\n' });
 });
 
-it.each([
-  ['nothing else', 1, ''],
-  ['a thread in a mutex', 1, 'client._nodes._mutex.acquire()'],
-  ['a destructor that closes', 1, 'closer = type("Closer", (), {"__del__": client.close})()'],
-  ['an exit handler that closes', 0, 'atexit.register(client._nodes._mutex.acquire); atexit.register(client.close)'],
-])('a process that never leaves the block exits, with %s', async (name, holders, statement) => {
-  // At its exit, Python ends each daemon thread wherever it is. The alarm ends a hang.
-  const python = running(`import atexit, contextlib, signal, latchkey
+describe.each(['python3', 'python3.12'])('under %s, a process whose block is open at its exit', (program) => {
+  const exitHandler = 'atexit.register(client._nodes._mutex.acquire); atexit.register(client.close)';
+  const destructor = (call: string) =>
+    `closer = type("Closer", (), {"__del__": lambda _: (${call}, os.write(1, b"done"))})()`;
+
+  it.for([
+    { name: 'nothing else', statement: '', stdout: '' },
+    { name: 'a destructor that closes the client', statement: destructor('client.close()'), stdout: 'done' },
+    { name: 'a destructor that leaves the block', statement: destructor('held.close()'), stdout: 'done' },
+    { name: 'an exit handler that closes, and a thread in a mutex', statement: exitHandler, stdout: '' },
+  ])('ends, with $name', { tags: [program] }, async ({ name, statement, stdout }) => {
+    // At its exit, Python ends each daemon thread wherever it is. The alarm ends a hang.
+    const script = `import atexit, contextlib, os, signal, latchkey
 client, held = latchkey.Client(["${node.url}"], ttl=600, timeout=60), contextlib.ExitStack()
-held.enter_context(client.lock("${name}"))
+held.enter_context(client.lock("${program} ${name}"))
 ${statement}
-signal.alarm(50)`);
-  expect(await python.ended).toEqual({ code: 0, stdout: '', stderr: '' });
-  expect((await latchkey.lock(name).inspect()).holders).toHaveLength(holders);
+signal.alarm(50)`;
+    expect(await running(script, program).ended).toEqual({ code: 0, stdout, stderr: '' });
+    const version = await running('import sys; print(sys.version_info.minor)', program).ended;
+    const isReleased = Number(version.stdout) >= 12 || statement === exitHandler;
+    expect((await latchkey.lock(`${program} ${name}`).inspect()).holders).toHaveLength(isReleased ? 0 : 1);
+  });
 });
 
 it('a sleep of macOS, which only CLOCK_MONOTONIC counts, ends the hold', async () => {
