@@ -32,7 +32,7 @@ const PROGRAMS = [
   'ps',
   'psql',
   'python3',
-  'python3.12',
+  'python-new',
   'script',
   'tini',
   'bash',

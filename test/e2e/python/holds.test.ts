@@ -40,7 +40,7 @@ it('after a fork, only the parent holds the lock', async () => {
   expect(await holding('forked', body).ended).toMatchObject({ stdout: 'True\nFalse\n' });
 });
 
-describe.each(['python3', 'python3.12'])('under %s, a process whose block is open at its exit', (program) => {
+describe.each(['python3', 'python-new'])('under %s, a process whose block is open at its exit', (program) => {
   const exitHandler = 'atexit.register(client._nodes._mutex.acquire); atexit.register(client.close)';
   const destructor = (call: string) =>
     `closer = type("Closer", (), {"__del__": lambda _: (${call}, os.write(1, b"done"))})()`;
