@@ -4,7 +4,7 @@
 #   docker compose up -d
 
 x-latchkey: &latchkey
-  image: ${IMAGE:-localhost/latchkey:1.0.0}
+  image: ${IMAGE:-localhost/latchkey:2.0.0}
   command: [latchkey, node]
   environment:
     LATCHKEY_STANDBY: 'true'

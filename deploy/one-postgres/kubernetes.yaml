@@ -25,7 +25,7 @@ spec:
           matchLabelKeys: [pod-template-hash]
       containers:
         - name: latchkey
-          image: localhost/latchkey:1.0.0
+          image: localhost/latchkey:2.0.0
           env:
             - { name: LATCHKEY_STANDBY, value: 'true' }
           envFrom:

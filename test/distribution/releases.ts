@@ -141,6 +141,18 @@ export const FORMATS: Readonly<Record<string, Readonly<Record<string, number>>>>
     peerProtocol: 11,
     peerFrames: 4,
   },
+  '2.0': {
+    behaviour: 9,
+    stateRows: 3,
+    logEntries: 1,
+    postgresStore: 15,
+    embeddedStore: 5,
+    backup: 1,
+    clusterJson: 1,
+    clientWire: 2,
+    peerProtocol: 11,
+    peerFrames: 4,
+  },
 };
 
 export const seriesOf = (version: string): string => version.split('.', 2).join('.');

@@ -1,2 +1,2 @@
 /** Of this build; test/repo/rules/version.test.ts keeps it equal to the package's. */
-export const VERSION = '1.0.0';
+export const VERSION = '2.0.0';
