@@ -14,6 +14,7 @@ export const COMMITS: Readonly<Record<string, string>> = {
   '0.7.0': '6cccf77501644bde9ed7a99895e274f3b42a18f1',
   '0.8.0': 'a4ec1580171af7df02e9069070561b8e289175d9',
   '0.9.0': '50ce336f184c6b30920830fb3a172f4b6208bb87',
+  '1.0.0': 'fb933b6a267ea378a004e2c8b08657241e2e1718',
 };
 export const VERSIONS: readonly string[] = Object.keys(COMMITS);
 
