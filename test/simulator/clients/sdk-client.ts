@@ -14,14 +14,6 @@ export type ClientWorld = {
   readonly random: Random;
 };
 
-export type SdkBuild = {
-  ClientCore: typeof ClientCore;
-  Latchkey: typeof Latchkey;
-  LatchkeyError: typeof LatchkeyError;
-  MainThreadHeartbeat: typeof MainThreadHeartbeat;
-};
-const SOURCES: SdkBuild = { ClientCore, Latchkey, LatchkeyError, MainThreadHeartbeat };
-
 export type SdkClientOptions = {
   readonly name: string;
   /** Distinguishes the lease ids of this client from those of all others. */
@@ -37,8 +29,6 @@ export type SdkClientOptions = {
   /** Default: that of the whole workload. */
   readonly principal?: Principal;
   readonly jobClock?: JobClock;
-  /** Default: the sources. */
-  readonly build?: SdkBuild;
 };
 
 /** The safety margin that the SDK must subtract from a lease's TTL. Not imported, because the SDK is under test. */
@@ -77,8 +67,8 @@ export class SdkClient {
   }
 
   /** Wraps an open client in the SDK's public API. */
-  static publicApiOf(core: ClientCore, build: SdkBuild = SOURCES): Latchkey {
-    return new build.Latchkey(core);
+  static publicApiOf(core: ClientCore): Latchkey {
+    return new Latchkey(core);
   }
 
   async close(): Promise<void> {
@@ -110,24 +100,23 @@ export class SdkClient {
 
   /** Returns the error's code if it is expected. Otherwise reports a violation and returns null. */
   expect(error: unknown, expected: readonly LatchkeyErrorCode[]): LatchkeyErrorCode | null {
-    const { build = SOURCES } = this.options;
-    if (error instanceof build.LatchkeyError) this.context.world.onClientFailed(this.options.name, error.code);
-    if (error instanceof build.LatchkeyError && expected.includes(error.code)) return error.code;
-    const text = error instanceof build.LatchkeyError ? `${error.code}: ${error.message}` : String(error);
+    if (error instanceof LatchkeyError) this.context.world.onClientFailed(this.options.name, error.code);
+    if (error instanceof LatchkeyError && expected.includes(error.code)) return error.code;
+    const text = error instanceof LatchkeyError ? `${error.code}: ${error.message}` : String(error);
     this.context.world.violate({ invariant: 'sdkAnswer', message: `${this.options.name} was told ${text}` });
     return null;
   }
 
   private newCore(endpoints: readonly string[]): ClientCore {
     const { context, machine, options } = this;
-    const { name, labels, build = SOURCES } = options;
+    const { name, labels } = options;
     const connector = context.network.connector(name, machine, options.principal);
     const random = (): number => context.random.next();
-    const core = new build.ClientCore(
+    const core = new ClientCore(
       {
         clock: machine,
         connector,
-        heartbeat: new build.MainThreadHeartbeat({ endpoints, connector, clock: machine, random }),
+        heartbeat: new MainThreadHeartbeat({ endpoints, connector, clock: machine, random }),
         random,
         ...(options.jobClock && { jobClock: options.jobClock }),
         newLeaseId: () => {

@@ -18,7 +18,7 @@ export function checkStart(truth: JobTruth, run: Run, attempt: number, report: R
   const crashCount = crashCountOf(chain);
   const finished = chain.slice(-1).find((each) => !isUnfinished(each));
   if (run.replica.release.flaw === 'disabled') fail('the job is disabled there');
-  const retryAtMs = run.replica.release.isOlder ? null : truth.retryAtMs(finished);
+  const retryAtMs = truth.retryAtMs(finished);
   if (retryAtMs !== null && truth.nowMs < retryAtMs - 2 * truth.skewMs) fail('its retry is not due');
   if (chain.length > 0 && !truth.catchUp && retryAtMs === null) fail('it has had a run, and the job has no catchUp');
   if (finished !== undefined && retryAtMs === null) fail(`the outcome of run ${finished.token} is ${finished.outcome}`);

@@ -22,7 +22,7 @@ export class KeptPeriods {
 
   started(run: Run): void {
     const { policy, claimedRun, schedules, isRetrySure } = this.truth;
-    if (!policy.runsAll || !run.isClaimed || run.replica.release.isOlder || run.fireMs === claimedRun?.fireMs) return;
+    if (!policy.runsAll || !run.isClaimed || run.fireMs === claimedRun?.fireMs) return;
     const passed = schedules
       .fireTimes(claimedRun?.fireMs ?? 0, run.fireMs - 1)
       .find(({ standing }) => standing === 'sole');
@@ -41,7 +41,7 @@ export class KeptPeriods {
           this.forgotten.add(run);
     }
     if (unresolved.length > 0 && !needsAttention) this.report('unresolved fire times need no attention');
-    const first = runs.find(({ replica, isClaimed }) => isClaimed && !replica.release.isOlder);
+    const first = runs.find(({ isClaimed }) => isClaimed);
     if (first === undefined) return;
     const times = schedules
       .fireTimes(first.fireMs, claimedRun?.fireMs ?? 0)

@@ -68,14 +68,12 @@ export class OwedRuns {
     const { timetable } = replica.release;
     const claimMs = claimedRun?.fireMs ?? 0;
     const later = schedules.fireTimes(claimMs, nowMs + slackMs);
-    if (!replica.release.isOlder) {
-      const { isRetrySure, policy } = this.truth;
-      const retryAtMs = this.truth.retryAtMs(claimedRun);
-      if (isRetrySure) return Number(retryAtMs) + 2 * slackMs < nowMs ? `the retry of ${timeOf(claimMs)}` : null;
-      if (policy.runsAll && retryAtMs !== null) return null;
-      const isBehind = later.some(({ standing, fireMs }) => standing === 'sole' && fireMs + slackMs < nowMs);
-      if (policy.runsAll && (isBehind || (claimedRun && this.isResumed(claimedRun)))) return 'the backlog';
-    }
+    const { isRetrySure, policy } = this.truth;
+    const retryAtMs = this.truth.retryAtMs(claimedRun);
+    if (isRetrySure) return Number(retryAtMs) + 2 * slackMs < nowMs ? `the retry of ${timeOf(claimMs)}` : null;
+    if (policy.runsAll && retryAtMs !== null) return null;
+    const isBehind = later.some(({ standing, fireMs }) => standing === 'sole' && fireMs + slackMs < nowMs);
+    if (policy.runsAll && (isBehind || (claimedRun && this.isResumed(claimedRun)))) return 'the backlog';
     const due = later.findLast((time) => time.timetable === timetable);
     if (due !== undefined) {
       const wasReady = (this.ableSinceMs.get(replica) ?? nowMs) < due.fireMs - slackMs;

@@ -90,12 +90,10 @@ function isRetried(truth: JobTruth, run: Run): boolean {
   return run.outcomeSinceMs <= (truth.chainOf(run).find(({ token }) => token > run.token)?.startedAtMs ?? 0);
 }
 
-/** False once the job has surely given up. An older replica takes the next fire time without noting that. */
+/** False once the job has surely given up. */
 function mayBeRetried(truth: JobTruth, run: Run): boolean {
   const next = truth.runs.find(({ token, isClaimed }) => isClaimed && token > run.token);
-  return (
-    truth.retryAtMs(run) !== null && (!next || next.fireMs === run.fireMs || next.replica.release.isOlder === true)
-  );
+  return truth.retryAtMs(run) !== null && (!next || next.fireMs === run.fireMs);
 }
 
 /** A later success of that or a later fire time resolves an outcome. An interruption also ends when it is resumed. */

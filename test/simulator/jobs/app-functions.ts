@@ -4,7 +4,7 @@ import { OUTAGES } from '../fleet/fleet-world.js';
 import type { Progress } from '../invariants/job-checkpoints.js';
 import { checkAbort } from '../invariants/true-outcomes.js';
 import type { AppProcess } from './app-process.js';
-import { JOB, KEYS, textOf, type Call, type Policy } from './job-truth.js';
+import { JOB, KEYS, textOf, type Call } from './job-truth.js';
 
 const STEPS = 6;
 const STEP_MS = [0, 100, 600, 1_200, 2_500];
@@ -14,8 +14,8 @@ const LOSSES = [...OUTAGES, 'LOCK_NOT_HELD', 'CLIENT_CLOSED'] as const;
 
 export function scheduleBilling(app: AppProcess, api: Latchkey): Promise<CronJob> {
   const { truth, note } = app.context;
-  const { timetable, timeoutMs, flaw, isOlder } = app.release;
-  const { runsAll, retry }: Policy = isOlder ? {} : truth.policy;
+  const { timetable, timeoutMs, flaw } = app.release;
+  const { runsAll, retry } = truth.policy;
   const log = (line: string): void => {
     // A stack has the paths of this machine.
     note('job log', `${app.name} ${line.split('\n')[0]}`);

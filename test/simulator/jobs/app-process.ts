@@ -3,7 +3,6 @@ import { SdkClient } from '../clients/sdk-client.js';
 import { OUTAGES } from '../fleet/fleet-world.js';
 import { REPORT_MS, type Release, type Replica } from './job-truth.js';
 import type { JobWorld } from './job-world.js';
-import { OLDER } from './older-sdk.js';
 import type { Span } from './schedule-spans.js';
 
 const FIRST_NUMBER = 10_000;
@@ -45,10 +44,7 @@ export class AppProcess implements Replica {
     );
     this.name = `r${serial}`;
     this.offsetMs = random.integer(-truth.skewMs, truth.skewMs);
-    this.sdk = newClient(this.name, FIRST_NUMBER + serial, {
-      jobClock,
-      ...(release.isOlder && OLDER.sdk && { build: OLDER.sdk }),
-    });
+    this.sdk = newClient(this.name, FIRST_NUMBER + serial, { jobClock });
   }
 
   get isWell(): boolean {
@@ -71,7 +67,7 @@ export class AppProcess implements Replica {
     if (isEnabled) truth.schedules.used(this.release.timetable, truth.nowMs);
     const core = await this.sdk.opened();
     if (core === null || this.stoppedAtMs < Infinity) return this.kill();
-    this.api = SdkClient.publicApiOf(core, this.sdk.options.build);
+    this.api = SdkClient.publicApiOf(core);
     try {
       this.job = await schedule(this.api);
       if (isEnabled) this.servingSinceMs = truth.nowMs;

@@ -2,7 +2,6 @@ import { scheduleBilling } from './app-functions.js';
 import { AppProcess, SHUTDOWNS, type Shutdown } from './app-process.js';
 import type { Release } from './job-truth.js';
 import { POLL_MS, type JobWorld } from './job-world.js';
-import { OLDER } from './older-sdk.js';
 import type { Timetable } from './timetables.js';
 
 const FLAWS = ['throws', 'crashes', 'hangs', 'crash loop', 'disabled'] as const;
@@ -55,7 +54,6 @@ export class Deployment {
       timetable: random.chance(0.35) ? random.pick(timetables) : this.release.timetable,
       timeoutMs: random.pick(TIMEOUTS_MS),
       flaw: random.chance(0.3) ? random.pick(FLAWS) : null,
-      isOlder: OLDER.sdk !== null && random.chance(0.4),
     };
     if (next.timetable !== this.release.timetable) note('job schedule changes');
     if (next.flaw !== null) note(`job release ${next.flaw}`);

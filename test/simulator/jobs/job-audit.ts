@@ -122,7 +122,6 @@ export class JobAudit {
     checkStart(truth, run, attempt, as('allowedStarts'));
     this.periods.started(run);
     if (truth.chainOf(run).at(-1)?.outcome === 'failed') note('job retries');
-    if (replica.release.isOlder) note('job runs on 0.6');
     this.controls.started(run);
     this.checkpoints.started(run);
     truth.runs.push(run);

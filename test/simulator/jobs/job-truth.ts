@@ -18,8 +18,6 @@ export type Policy = { readonly runsAll?: boolean; readonly retry?: Record<'atte
 
 export type Release = {
   readonly version: number;
-  /** It has the SDK of 0.6, and so none of the `Policy`. */
-  readonly isOlder?: boolean;
   readonly timetable: Timetable;
   readonly timeoutMs: number | null;
   readonly flaw: 'throws' | 'crashes' | 'hangs' | 'crash loop' | 'disabled' | null;
@@ -191,16 +189,14 @@ export class JobTruth {
     return this.runs.filter((each) => each.fireMs === fireMs && each.request === request);
   }
 
-  /** When this run's retry is due, if it has one left. A run on an older replica starts the count again. */
+  /** When this run's retry is due, if it has one left. */
   retryAtMs(run: Run | undefined): number | null {
     const { retry } = this.policy;
-    if (!retry || run?.outcome !== 'failed' || run.request !== null || run.replica.release.isOlder) return null;
+    if (!retry || run?.outcome !== 'failed' || run.request !== null) return null;
     const chain = this.chainOf(run).filter(({ token }) => token <= run.token);
-    const counted = chain.slice(chain.findLastIndex(({ replica }) => replica.release.isOlder) + 1);
     // A failure that is reported after its repeat has started was repeated as a crash.
-    const { length } = counted.filter(
-      (each, index) =>
-        each.outcome === 'failed' && each.outcomeSinceMs <= (counted[index + 1]?.startedAtMs ?? Infinity),
+    const { length } = chain.filter(
+      (each, index) => each.outcome === 'failed' && each.outcomeSinceMs <= (chain[index + 1]?.startedAtMs ?? Infinity),
     );
     return length < retry.attempts ? Number(run.call?.endedAtMs) + retry.backoffMs * 2 ** (length - 1) : null;
   }

@@ -11,7 +11,6 @@ import { Episodes, LEAD_MS } from './episodes.js';
 import { JobAudit } from './job-audit.js';
 import { JobTruth, type Policy } from './job-truth.js';
 import { POLL_MS, type JobWorld } from './job-world.js';
-import { OLDER } from './older-sdk.js';
 import { CLOCK_CHANGES, DAY_MS, FREQUENT, INTERVALS, NIGHTLY, timeOf, type Timetable } from './timetables.js';
 
 const SKEWS_MS = [0, 0, 300, 2_000];
@@ -20,7 +19,7 @@ const POLICIES: readonly Policy[] = [{ runsAll: true }, { retry: RETRY }, { runs
 
 function timetablesOf(profile: string, random: Random): readonly Timetable[] {
   if (profile === 'nightly' || (profile !== 'frequent' && random.chance(0.4))) return NIGHTLY;
-  return profile === 'periods' && OLDER.sdk === null ? [...FREQUENT.slice(1, 3), ...INTERVALS] : FREQUENT;
+  return profile === 'periods' ? [...FREQUENT.slice(1, 3), ...INTERVALS] : FREQUENT;
 }
 
 /** The workload of the profiles `jobs`, `nightly`, `frequent` and `periods`: a service with one cron job, which also calls `runOnce`. */
