@@ -33,7 +33,6 @@ OnChange = Callable[[Any], object]
 _Times = tuple[float, float]  # by `now` and by the wall clock
 
 MAX_POLL = 15.0  # the longest wait of one request, because proxies drop a silent connection
-MAX_WAIT = 24 * 3600  # the same for a node before 0.4, which cannot keep a queue entry between requests
 RETRY_PAUSE = 0.1
 REFUSED_PAUSE = 5.0
 STREAM_SILENCE = 35.0  # a node writes to every stream at least every 15 s
@@ -264,23 +263,18 @@ class _Lease:
             return True
 
     def acquire(self, name: str, caller: str, wait_until: float, until: float) -> Lock:
-        can_stay_queued = True
+        longest_wait = min(self._ttl / 2, MAX_POLL)
         while self.is_alive():
-            longest_wait = min(self._ttl / 2, MAX_POLL) if can_stay_queued else MAX_WAIT
             wait = min(max(wait_until - now(), 0), longest_wait)
             owner = f"{threading.current_thread().name}@{socket.gethostname()}[{os.getpid()}]"  # shown to operators
             body: dict[str, object] = {"lease": self._id, "caller": caller, "owner": owner}
             if wait > 0:
                 body["waitMs"] = max(1, round(wait * 1000))
-                if can_stay_queued:
-                    body["stayQueued"] = True
+                body["stayQueued"] = True
             try:
                 # Repeating it, on any node, finds the same queue entry.
                 granted = self._nodes.attempt("POST", _lock_path(name, "acquire"), body, wait)
             except LatchkeyError as error:
-                if can_stay_queued and error.details.get("field") == "stayQueued":
-                    can_stay_queued = False
-                    continue
                 if "stayQueued" in body and error.retry != "never":
                     self._queued.add(caller)
                 if error.retry == "onlyIfIdempotent":

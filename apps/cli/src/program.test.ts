@@ -20,7 +20,7 @@ async function run(...words: readonly string[]): Promise<Ended> {
 }
 
 it('lists the commands under headings wherever the help has more than ten', () => {
-  const program = createProgram(processOutput, false, []);
+  const program = createProgram(processOutput, false);
   const crowded = [program, ...program.commands].filter(({ commands }) => commands.length > 10);
   expect(crowded.map((command) => command.name())).toEqual(['latchkey', 'config']);
   for (const command of crowded) expect(command.helpInformation()).not.toMatch(/^Commands:/m);

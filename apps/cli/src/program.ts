@@ -68,7 +68,7 @@ export async function runProgram(argv: readonly string[], output: Output = proce
   const json = asksForJson(argv);
   try {
     assertUtf8Arguments(argv);
-    await createProgram(output, json, argv).parseAsync(argv);
+    await createProgram(output, json).parseAsync(argv);
   } catch (error) {
     if (error instanceof CommanderError) {
       // Commander has already printed the message.
@@ -81,7 +81,7 @@ export async function runProgram(argv: readonly string[], output: Output = proce
   }
 }
 
-export function createProgram(output: Output, json: boolean, argv: readonly string[]): Command {
+export function createProgram(output: Output, json: boolean): Command {
   const program = new Command(NAME);
   program
     .description('Distributed locks and live configuration.')
@@ -90,7 +90,7 @@ export function createProgram(output: Output, json: boolean, argv: readonly stri
     .configureOutput({ outputError: (text) => output.note(usageLine(text, json)) })
     .configureHelp({ showGlobalOptions: true })
     .addHelpText('after', EXIT_CODE_HELP);
-  addGlobalOptions(program, argv);
+  addGlobalOptions(program);
   if (!json) program.hook('preAction', (_program, command) => warnOfOddDirectories(command, output));
   for (const [heading, adders] of Object.entries(COMMAND_GROUPS)) {
     program.commandsGroup(heading);

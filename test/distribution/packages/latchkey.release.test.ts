@@ -78,7 +78,7 @@ describe('latchkey installed from its tarball, alone and without install scripts
   });
 
   it('runs a node on Postgres', { tags: ['postgres'] }, async () => {
-    const onPostgres = await up(project, ['--storage', 'postgres', '--data', 'postgres'], 1);
+    const onPostgres = await up(project, ['--storage', 'postgres', '--data-dir', 'postgres'], 1);
     await project.run('latchkey', ['kv', 'put', 'key', 'stored'], onPostgres);
     expect((await project.run('latchkey', ['kv', 'get', 'key'], onPostgres)).stdout).toContain('stored');
   });

@@ -84,8 +84,8 @@ export class Jobs {
     console.log('job: apply', fault);
     return fault === 'apply' ? throwError(() => new Error('no room')) : of(null);
   }
-  @ConfigHealth('shop') indicator() { return this.database('indicator'); }
-  @ConfigHealth('shop') check() { return this.health.check([() => this.database('check')]); }
+  @ConfigHealth('shop') indicator() { return this.database('indicator').db.status === 'up'; }
+  @ConfigHealth('shop') async check() { await this.health.check([() => this.database('check')]); }
 
   private database(fault: string) {
     const indicator = this.indicators.check('db');

@@ -147,7 +147,7 @@ describe.each(Object.entries(BUILDS))('an application with its neighbours, built
       return rollout.done().then(({ phase }) => phase, String);
     };
     expect(await outcome('apply')).toContain('apply failed: no room');
-    expect(await outcome('indicator')).toContain('health returned db: down');
+    expect(await outcome('indicator')).toContain('health returned false');
     expect(await outcome('check')).toContain('health failed: Service Unavailable');
     expect(await outcome('harmless')).toBe('promoted');
   });

@@ -40,7 +40,7 @@ describe('the example store and transport, against the installed package', () =>
       'pid.cjs': 'console.log(`pid ${process.pid}`)',
     });
     const startNode = (id: string): Program =>
-      start('latchkey', ['node', '--config', 'cluster.yaml', '--id', id], { NODE_OPTIONS: '--require ./pid.cjs' });
+      start('latchkey', ['node', '--config', 'cluster.yaml', '--node-id', id], { NODE_OPTIONS: '--require ./pid.cjs' });
     const nodes = IDS.map(startNode);
     const endpoints = ports.slice(0, 3).map((port) => `http://127.0.0.1:${port}`);
     const statuses = (): Promise<NodeStatus[]> =>
@@ -77,7 +77,7 @@ describe('the example store and transport, against the installed package', () =>
     [{ LATCHKEY_TRANSPORT: './dist/file-store.js' }, 'does not export a function named createTransport'],
     [{ LATCHKEY_STORAGE_OPTIONS: '{}' }, 'the option "directory" must be a path'],
   ])('stop a node with one line and exit code 2 for %j', async (variables, cause) => {
-    const node = project.run('latchkey', ['node', '--config', 'cluster.yaml', '--id', 'n1'], variables);
+    const node = project.run('latchkey', ['node', '--config', 'cluster.yaml', '--node-id', 'n1'], variables);
     await expect(node).rejects.toMatchObject({
       code: 2,
       stdout: '',
@@ -127,7 +127,7 @@ async function restoredNode(backup: string): Promise<string> {
   await project.write({
     'new.yaml': JSON.stringify({ clusterId: 'new', storage, nodes: [{ id: 'n1', peerUrl, client: { port } }] }),
   });
-  await start('latchkey', ['node', '--config', 'new.yaml', '--id', 'n1'], options).printed(/"started"/);
+  await start('latchkey', ['node', '--config', 'new.yaml', '--node-id', 'n1'], options).printed(/"started"/);
   await expect.poll(async () => (await fetch(`${url}/readyz`)).status).toBe(200);
   return url;
 }

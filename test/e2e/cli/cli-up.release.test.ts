@@ -22,7 +22,7 @@ describe('latchkey up and node', () => {
   });
 
   const place = (): readonly string[] => [
-    ...['--data', join(directory, 'data')],
+    ...['--data-dir', join(directory, 'data')],
     ...['--client-port', String(clientPort)],
     ...['--peer-port', String(peerPort)],
   ];
@@ -148,7 +148,7 @@ describe('latchkey up and node', () => {
     const file = join(directory, 'cluster.yaml');
     const node = `{ id: n1, peerUrl: "http://127.0.0.1:${peerPort}", client: { port: 1 } }`;
     writeFileSync(file, `clusterId: single\nsecret: only-for-this-test\nstorage: memory\nnodes: [${node}]\n`);
-    const running = start(['node', '--config', file, '--id', 'n1'], { LATCHKEY_CLIENT_PORT: String(clientPort) });
+    const running = start(['node', '--config', file, '--node-id', 'n1'], { LATCHKEY_CLIENT_PORT: String(clientPort) });
     const endpoint = ['--endpoints', `http://127.0.0.1:${clientPort}`];
     await vi.waitUntil(async () => (await run(['status', ...endpoint])).code === 0, { timeout: LIMIT_MS });
     expect((await run(['kv', 'put', 'a', 'b', ...endpoint])).code).toBe(0);

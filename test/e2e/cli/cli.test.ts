@@ -97,7 +97,7 @@ describe('latchkey on a cluster', () => {
     async () => {
       const holder = start(['lock', 'held', '--', 'sh', '-c', 'echo holding; exec sleep 60'], environment);
       expect(await holder.nextLine()).toBe('holding');
-      const refused = await latchkey('lock', 'held', '--wait', '0s', '--', 'echo', 'must not run');
+      const refused = await latchkey('lock', 'held', '--wait-timeout', '0s', '--', 'echo', 'must not run');
       expect(refused).toMatchObject({ code: 4, stdout: '' });
       expect(await json('locks', 'held')).toMatchObject({ holders: [{ owner: { pid: holder.child.pid } }] });
       holder.child.kill('SIGINT');
@@ -190,7 +190,7 @@ describe('latchkey without a cluster', () => {
     ],
     [
       'a missing cluster file',
-      ['node', '--config', '/nonexistent.yaml', '--id', 'n1'],
+      ['node', '--config', '/nonexistent.yaml', '--node-id', 'n1'],
       2,
       /^latchkey: cluster file not found:[^\n]*\n$/,
     ],

@@ -62,7 +62,7 @@ describe('CLI output', () => {
 
   it.each(['0s', '1200ms'])('names the lock and its holder after --wait %s', async (wait) => {
     await using lock = await client.lock('nightly').acquire({ owner: { job: `report${CONTROLS}` } });
-    const { code, stderr } = await latchkey(`lock ${lock.name} --wait ${wait} -- true`);
+    const { code, stderr } = await latchkey(`lock ${lock.name} --wait-timeout ${wait} -- true`);
     expect(code).toBe(4);
     expect(stderr).toMatch(/lock nightly.* held by \{"job":"report/);
     expect(stderr.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);

@@ -23,9 +23,7 @@ const CASES: readonly (readonly [typed: string, completed: string])[] = [
   ['config import app a-fi\t', 'config import app a-file.yaml'],
   ['status --token-file a-fi\t', 'status --token-file a-file.yaml'],
   ['completion z\t', 'completion zsh'],
-  // An old name is not offered, but its value is completed.
   ['up --dat\ta-fi\t', 'up --data-dir a-file.yaml'],
-  ['up --data a-fi\t', 'up --data a-file.yaml'],
   // Neither files for a key, nor hidden commands.
   ['config get a-fi\t', 'config get a-fi'],
   ['postg\t', 'postg'],

@@ -38,7 +38,7 @@ it.each([
   ['latchkey backup tmp --force', 1, 'is a directory'],
   ['latchkey backup ""', 2, 'the file name is empty'],
   ['latchkey config import app - --format env < tmp', 2, 'standard input is a directory'],
-  ['echo "nodes: 1" | latchkey node --config - --id n1', 2, 'latchkey: -:'],
+  ['echo "nodes: 1" | latchkey node --config - --node-id n1', 2, 'latchkey: -:'],
   ['echo token | latchkey status --token-file -', 0, 'n1'],
   ['latchkey cert ca --dir ""', 0, '--dir "" means the directory'],
 ])('%s exits with %i, and leaves no stray file', { tags: ['posix'] }, async (line, code, text) => {

@@ -16,7 +16,7 @@ afterAll(async () => {
 });
 
 const cli = (words: string): Promise<Ended> => runCli([node.url], words.split(' '));
-const tryLock = (words: string): Promise<Ended> => cli(`lock ${words} --wait 0s -- true`);
+const tryLock = (words: string): Promise<Ended> => cli(`lock ${words} --wait-timeout 0s -- true`);
 
 it('says that it shows a client once, however many of its calls wait', async () => {
   const held = await client.lock('busy').acquire();

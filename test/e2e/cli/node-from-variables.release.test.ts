@@ -84,7 +84,7 @@ describe('latchkey node without --config', { tags: ['bash'] }, () => {
     ['node', { LATCHKEY_BOOTSTRAP_TOKEN: 'short' }, 'LATCHKEY_BOOTSTRAP_TOKEN: must be'],
     ['node', { LATCHKEY_DATA_DIR: 'data' }, 'LATCHKEY_DATA_DIR has no effect'],
     ['node', { LATCHKEY_CONFIG: 'cluster.yaml' }, 'LATCHKEY_CONFIG is not read'],
-    ['node --id n2', {}, 'LATCHKEY_NODE_ID in place of --node-id'],
+    ['node --node-id n2', {}, 'LATCHKEY_NODE_ID in place of --node-id'],
     ['node --join', {}, 'LATCHKEY_JOIN=true in place of --join'],
   ])('names what is wrong with "%s" and %j', async (line, variables, message) => {
     expect(await run(line.split(' '), variables)).toEqual({

@@ -48,7 +48,7 @@ describe('latchkey once', { tags: ['linux', 'script'] }, () => {
     if (cause === 'SIGTERM') process.kill(pid, cause);
     else if (cause === 'Ctrl-C') shell.type('\x03');
     else {
-      expect(await once(`${cause} --wait 0s`)).toMatchObject({ code: 4, stdout: '' });
+      expect(await once(`${cause} --wait-timeout 0s`)).toMatchObject({ code: 4, stdout: '' });
       await latchkey(`unlock once/${cause}`);
     }
     expect(await shell.ended).toMatchObject({ code });

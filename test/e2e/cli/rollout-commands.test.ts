@@ -65,7 +65,7 @@ it('--wait gives an apply hook its hookTimeoutMs, unless it has a timeout of its
   live.close();
 });
 
-it('--check exits with 11 while an instance cannot apply what it stored, and --wait does not say "accepted" of a hidden value', async () => {
+it('--if-accepted exits with 11 while an instance cannot apply what it stored, and --wait does not say "accepted" of a hidden value', async () => {
   const apply = ({ max }: { max?: number }): void => {
     if (max === 2) throw new Error('no room');
   };
@@ -73,7 +73,7 @@ it('--check exits with 11 while an instance cannot apply what it stored, and --w
   const live = await clients[0].config('applied').live('limits', { apply });
   live.on('error', () => undefined);
   for (const advice of ['config undo', 'no room'])
-    expect(await latchkey(`config import applied ${file} --check ${PATIENT}`)).toMatchObject({
+    expect(await latchkey(`config import applied ${file} --if-accepted ${PATIENT}`)).toMatchObject({
       stdout: '',
       ...failure(11, advice),
     });
@@ -84,7 +84,7 @@ it('--check exits with 11 while an instance cannot apply what it stored, and --w
   expect(await latchkey('config set applied/limits {"max":4} --strict')).toMatchObject(
     failure(10, 'nothing was written'),
   );
-  await latchkey(`config set applied/limits {"max":4} --replace --strict --check ${PATIENT}`);
+  await latchkey(`config set applied/limits {"max":4} --replace --strict --if-accepted ${PATIENT}`);
   expect(live.value).toEqual({ max: 4 });
 });
 
@@ -97,7 +97,7 @@ it('config plan keeps text from files and instances inside its code blocks', asy
     /^### Plan for `planned`: not accepted\n\n````diff\n.*\n.*@team"\n.*\n````\n\n````text\napp-a.*rejected\n.*positive.*\n(?:[^`].*\n)+````\n$/,
   );
   expect(stdout).not.toContain(CONTROLS);
-  expect(await json('config set planned/limits/max 1 --dry-run --check')).toMatchObject({
+  expect(await json('config set planned/limits/max 1 --dry-run --if-accepted')).toMatchObject({
     accepted: true,
     warnings: [{ code: 'NO_EFFECT', keys: ['limits/max'] }],
     instances: [{ name: 'app-a', verdict: 'unaffected', reason: null }, { name: 'app-b' }],
@@ -178,12 +178,12 @@ it('--wait tells a terminal that a misspelt key has no effect', { tags: ['linux'
   expect(output).toContain('seen by 2 instances, but not in full effect (UNUSED)');
 });
 
-describe('--check', () => {
+describe('--if-accepted', () => {
   it('stores a change of every command only if the instances accept it', async () => {
     const { config } = await fleetOf('check');
     const stored = async (): Promise<unknown> => (await config.get('limits/max'))?.value;
     const { revision: first } = await config.set('limits/max', 1);
-    const check = (words: string): Promise<Ended> => latchkey(`config ${words} --check ${PATIENT}`);
+    const check = (words: string): Promise<Ended> => latchkey(`config ${words} --if-accepted ${PATIENT}`);
     writeFileSync(file, '[{"key": "limits/max", "value": -1}]');
     for (const words of ['set check/limits/max 0', 'delete check/limits/max', `apply check ${file}`, 'undo check']) {
       const { code, stdout, stderr } = await check(words);
@@ -205,25 +205,27 @@ describe('--check', () => {
       expect(await stored(), words).toBe(value);
       expect(stdout).toContain(`revision ${(await config.get('limits/max'))?.revision})`);
     }
-    expect(await json(`config import check ${file} --check`)).toMatchObject({ changes: [], rollout: null });
+    expect(await json(`config import check ${file} --if-accepted`)).toMatchObject({ changes: [], rollout: null });
   });
 
   it('keeps conditions and secrets, and is refused where no instance can answer', async () => {
     const { config } = await fleetOf('guard');
-    expect(await latchkey('config set guard/limits/max 2 --check --if-revision 0')).toMatchObject({ code: 5 });
-    expect(await latchkey('config delete guard/limits/absent --check')).toMatchObject(failure(4, 'key not found'));
-    expect(await latchkey('config set guard/unread 1 --check')).toMatchObject(failure(1, 'no running instance'));
-    const result = await latchkey(`config set guard/limits/key plain-text --secret --check ${PATIENT} -m why`);
+    expect(await latchkey('config set guard/limits/max 2 --if-accepted --if-revision 0')).toMatchObject({ code: 5 });
+    expect(await latchkey('config delete guard/limits/absent --if-accepted')).toMatchObject(
+      failure(4, 'key not found'),
+    );
+    expect(await latchkey('config set guard/unread 1 --if-accepted')).toMatchObject(failure(1, 'no running instance'));
+    const result = await latchkey(`config set guard/limits/key plain-text --secret --if-accepted ${PATIENT} -m why`);
     expect(JSON.stringify(result)).not.toContain('plain-text');
     expect(await config.history('limits/key')).toMatchObject([{ secret: true, comment: 'why' }]);
   });
 });
 
 it.each([
-  ['--wait --check', 'cannot be used with'],
-  ['--check --rollout 1', 'cannot be used with'],
+  ['--wait --if-accepted', 'cannot be used with'],
+  ['--if-accepted --rollout 1', 'cannot be used with'],
   ['--dry-run --wait', 'cannot be used with'],
-  ['--check --bake 1m', '--bake needs --rollout'],
+  ['--if-accepted --bake 1m', '--bake needs --rollout'],
   ['--label a=b', '--label needs --rollout'],
   ['--wait --detach', '--detach needs'],
   ['--instance-timeout 5s', '--instance-timeout needs'],
@@ -252,10 +254,12 @@ describe('--rollout', () => {
     expect((await latchkey('rollout status detach')).stdout).toMatch(
       /limits\/max; stages 1,100%, bake 1 h, first on zone=b\n.*\nstage 1 of 2: baking on 1 of 2 .*\n~ limits\/max = 1 -> 5\n\nINSTANCE.*\napp-b@.* canary\napp-a@.* accepted\n$/,
     );
-    expect(await latchkey('config set detach/limits/max 6 --check')).toMatchObject(failure(1, `status detach ${id}`));
+    expect(await latchkey('config set detach/limits/max 6 --if-accepted')).toMatchObject(
+      failure(1, `status detach ${id}`),
+    );
     expect((await latchkey(`rollout abort ${id} -m later`)).stdout).toContain('aborted on request: later');
     await expect.poll(values).toEqual([1, 1]);
-    expect(await latchkey('rollout status detach --follow')).toMatchObject(failure(10, 'aborted during stage 1 of 2'));
+    expect(await latchkey('rollout status detach --watch')).toMatchObject(failure(10, 'aborted during stage 1 of 2'));
     expect(await latchkey('rollout promote detach')).toMatchObject(failure(1, 'has been aborted'));
     expect((await latchkey('rollout list detach')).stdout).toMatch(
       /^ *ID .*\n *\d+ +detach .* aborted +1\/2 .*later\n$/,

@@ -34,12 +34,12 @@ describe('latchkey wait-safe-to-stop', () => {
     const { token } = JSON.parse((await run(['token', 'create', 'app', '--role', 'none', '--json'], admin)).stdout);
     const codeOf = async (variables: object, ...flags: string[]) =>
       (await run(['wait-safe-to-stop', ...flags], { ...endpoints(), ...variables })).code;
-    expect(await codeOf({ LATCHKEY_PEER_SECRET: 'another secret altogether' }, '--id', 'n1')).toBe(8);
-    expect(await codeOf({ LATCHKEY_TOKEN: token }, '--id', 'n1')).toBe(9);
+    expect(await codeOf({ LATCHKEY_PEER_SECRET: 'another secret altogether' }, '--node-id', 'n1')).toBe(8);
+    expect(await codeOf({ LATCHKEY_TOKEN: token }, '--node-id', 'n1')).toBe(9);
     expect(await codeOf(admin)).toBe(2);
-    const unknown = await run(['wait-safe-to-stop', '--id', 'n9'], admin);
+    const unknown = await run(['wait-safe-to-stop', '--node-id', 'n9'], admin);
     expect([unknown.code, unknown.stderr]).toEqual([2, 'latchkey: the endpoints lead to n1, n2, n3, but not to n9\n']);
-    const { stdout } = await run(['wait-safe-to-stop', '--id', 'n3', '--json'], admin);
+    const { stdout } = await run(['wait-safe-to-stop', '--node-id', 'n3', '--json'], admin);
     expect(JSON.parse(stdout)).toEqual({ nodeId: 'n3', safe: true, reason: 'n1, n2 have a majority without it' });
   });
 

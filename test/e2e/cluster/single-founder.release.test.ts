@@ -36,7 +36,7 @@ describe('a cluster file with one first member and two that join', () => {
   });
 
   function start(id: Id): void {
-    const args = ['node', '--config', join(folder, 'cluster.yaml'), '--id', id];
+    const args = ['node', '--config', join(folder, 'cluster.yaml'), '--node-id', id];
     processes.set(id, Program.node([CLI_ENTRY, ...args]));
   }
   const stop = async (id: Id) => processes.get(id)?.stop();

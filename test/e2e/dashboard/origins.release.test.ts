@@ -75,7 +75,7 @@ it("names a roll-out's author for the cluster's promotion and its change", async
   await using client = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 120_000, token });
   await client.config('shop').live('limits');
   const variables = { LATCHKEY_ENDPOINTS: cluster.endpoints.join(','), LATCHKEY_TOKEN: token };
-  expect(await run(['config', 'set', 'shop/limits/max', '5', '--check'], variables)).toMatchObject({ code: 0 });
+  expect(await run(['config', 'set', 'shop/limits/max', '5', '--if-accepted'], variables)).toMatchObject({ code: 0 });
   const { body } = await callNode(cluster.url('n1'), 'GET', '/v1/audit?limit=2', undefined, {
     authorization: `Bearer ${token}`,
   });

@@ -220,25 +220,3 @@ it('shows another operator the change, and warns before a write aborts it or it 
   expect(states).toEqual(['done', 'unfinished', 'skipped', 'done']);
   applying.open();
 });
-
-it('explains that an old cluster has no instances or roll-outs, and still saves a draft', async () => {
-  await using old = await ServerCluster.start({
-    size: 1,
-    storage: 'memory',
-    settings: { LATCHKEY_MAX_CLUSTER_VERSION: '5' },
-  });
-  await using client = await connect({ endpoints: old.endpoints });
-  await client.config('payments').set('limits/max', 1);
-  const ui = await Dashboard.open(`${old.url('n1')}/ui/#/workbench?name=payments&tab=rollouts`);
-  await ui.shows('This cluster is at version 5');
-  await review(ui, '2');
-  await ui.shows('Checks and roll-outs need cluster version 6');
-  await ui.shows('needs cluster version 7');
-  expect(await ui.button('Check and save').isDisabled()).toBe(true);
-  await ui.send('Save');
-  await ui.shows('Saved as revision');
-  await ui.goTo('Instances');
-  await ui.shows('This cluster is at version 5');
-  // The page must not outlive its node.
-  await ui.page.goto('about:blank');
-});

@@ -172,7 +172,7 @@ describe('an instance over HTTP and in the CLI', () => {
     ['locks'],
     ['locks', 'a', '--history'],
     ['lease', 'list'],
-    ['elect', 'e', '2', '--wait', '0s'],
+    ['elect', 'e', '2', '--wait-timeout', '0s'],
   ])('is printed without control characters by %s %s', async (...args) => {
     const text = await cli(...args);
     expect(text).toContain(String.raw`or\x1b[2Jders`);

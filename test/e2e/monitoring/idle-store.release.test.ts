@@ -78,7 +78,7 @@ describe('an idle node that cannot write', () => {
 
     rmSync(`${disk.directory}/new`, { recursive: true });
     await disk.makeReadOnly();
-    for (const { stderr } of [await restore(), await restore(...oneNode), await run(['up', `--data=${data}`])]) {
+    for (const { stderr } of [await restore(), await restore(...oneNode), await run(['up', `--data-dir=${data}`])]) {
       expect(stderr).toContain('read-only file system');
     }
   });

@@ -73,7 +73,7 @@ describe('an object with a field that is stored as a secret', () => {
     ['the CLI', ({ namespace }) => cli(['set', `${namespace}/db`, JSON.stringify(DB)])],
     [
       'a check by the CLI',
-      ({ namespace }) => cli(['set', `${namespace}/db`, JSON.stringify(DB), '--check', '--if-running']),
+      ({ namespace }) => cli(['set', `${namespace}/db`, JSON.stringify(DB), '--if-accepted', '--if-running']),
     ],
   ])('gives that field to the secret: %s', async (_name, write) => {
     const config = await namespaceWith({ db: { host: 'a' } });

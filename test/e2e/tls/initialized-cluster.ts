@@ -58,7 +58,7 @@ export class InitializedCluster {
   /** @param variables by node id */
   async start(variables: Record<string, Record<string, string>>): Promise<void> {
     for (const { id } of this.files.nodes) {
-      const args = [CLI_ENTRY, 'node', '--config', this.clusterFile(id), '--id', id];
+      const args = [CLI_ENTRY, 'node', '--config', this.clusterFile(id), '--node-id', id];
       this.programs.set(id, Program.node(args, { env: { ...process.env, ...variables[id] } }));
     }
     const tls = { ca: this.read('ca.crt'), cert: this.read('node-n1.crt'), key: this.read('node-n1.key') };

@@ -117,7 +117,7 @@ describe('a cluster from latchkey init', () => {
     ["another node's certificate", 'node-n2', 'belongs to node n2, not n1'],
     ['a client certificate', 'client-billing', 'is not a peer certificate'],
   ])('does not start a node with %s', async (_name, file, problem) => {
-    const { code, stderr } = await run(['node', '--config', cluster.clusterFile('n1'), '--id', 'n1'], {
+    const { code, stderr } = await run(['node', '--config', cluster.clusterFile('n1'), '--node-id', 'n1'], {
       LATCHKEY_PEER_TLS_CERT_FILE: cluster.path(`${file}.crt`),
       LATCHKEY_PEER_TLS_KEY_FILE: cluster.path(`${file}.key`),
     });

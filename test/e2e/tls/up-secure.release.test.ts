@@ -21,7 +21,7 @@ async function withUp(
 ): Promise<void> {
   const [port] = await freePorts(6);
   const up = start(
-    ['up', `--data=${data}`, `--client-port=${port}`, `--peer-port=${port + 3}`, '--storage=embedded', ...flags],
+    ['up', `--data-dir=${data}`, `--client-port=${port}`, `--peer-port=${port + 3}`, '--storage=embedded', ...flags],
     environment,
   );
   try {
@@ -93,7 +93,7 @@ describe('latchkey up', () => {
     const up = start([
       'up',
       '--json',
-      `--data=${restored}`,
+      `--data-dir=${restored}`,
       `--client-port=${port}`,
       `--peer-port=${port + 1}`,
       ...flags,
@@ -119,7 +119,7 @@ describe('latchkey up', () => {
     const data = awkwardDirectory();
     await run(['init', '--hosts=localhost', `--dir=${data}`]);
     const before = contentsOf(data);
-    expect((await run(['up', `--data=${data}`, '--storage=embedded'])).stderr).toContain('was not written by "up"');
+    expect((await run(['up', `--data-dir=${data}`, '--storage=embedded'])).stderr).toContain('was not written by "up"');
     expect(contentsOf(data)).toEqual(before);
   });
 });

@@ -2,10 +2,9 @@ import type { Command } from 'commander';
 import { expect, it } from 'vitest';
 import { processOutput } from '../../../apps/cli/src/output/output.js';
 import { createProgram } from '../../../apps/cli/src/program.js';
-import { readSource } from '../rules/source-files.js';
 import { codeBlocks, readDocuments, withoutCodeBlocks } from './documents.js';
 
-const PROGRAM = createProgram(processOutput, false, []);
+const PROGRAM = createProgram(processOutput, false);
 const CALL = /(?:^|bin\/|\| |&& )latchkey(?:\.mjs)? ((?:"[^"]*"|'[^']*'|[^"'|&;#>\\\n])*)/gm;
 const WORD = /(?:"[^"]*"|'[^']*'|\S)+/g;
 
@@ -46,24 +45,6 @@ it('shows only command lines that the CLI knows', () => {
   expect(lines.length).toBeGreaterThan(100);
   const problems = lines.map((each) => ({ ...each, problem: problemOf(each.line) }));
   expect(problems.filter(({ problem }) => problem !== null)).toEqual([]);
-});
-
-it('lists each old flag as deprecated, beside its replacement', () => {
-  const renamings = readDocuments(/^apps\/cli\/src\/.*(?<!\.test)\.ts$/).flatMap(({ text }) =>
-    Array.from(
-      text.matchAll(/addOldName\(\w+, '([\w-]+)[^']*', '([\w-]+)'/g),
-      ([, old, name]) => `\`${old}\` | \`${name}\``,
-    ),
-  );
-  const page = readSource('docs/reference/stability.md').replace(/ +/g, ' ');
-  expect(renamings).not.toEqual([]);
-  expect(renamings.filter((row) => !page.includes(row))).toEqual([]);
-});
-
-it('uses old names only where it compares releases or deprecates them', () => {
-  const oldName = /(?<![\w-])--(check|data|id|follow)(?![\w-])|--wait[ =](\d|<)|watch\b.* --key\b|\blocks\(/g;
-  const pages = readDocuments(/^(?!CHANGELOG|docs\/operate\/upgrading|docs\/reference\/(sdk\/|stability)).*\.md$/);
-  expect(pages.flatMap(({ path, text }) => (text.match(oldName) ?? []).map((name) => `${path}: ${name}`))).toEqual([]);
 });
 
 it.each(['config set payments max 0 --wait', 'config set payments/max 0 --chek', 'config sett', 'lock a --wait 1s'])(

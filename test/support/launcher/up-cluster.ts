@@ -116,7 +116,7 @@ export class UpCluster extends Cluster implements AsyncDisposable {
   private launch(): Program {
     const { cliEntry = builtFile(BUILT_CLI), storage, secure, flags = [], variables, stderr = 'pipe' } = this.options;
     const { data, firstPorts, ids } = this;
-    const args = ['up', '--stop-with-stdin', `--data=${data}`, `--nodes=${ids.length}`];
+    const args = ['up', '--stop-with-stdin', `--data-dir=${data}`, `--nodes=${ids.length}`];
     args.push(`--client-port=${firstPorts.client}`, `--peer-port=${firstPorts.peer}`);
     if (storage !== undefined) args.push(`--storage=${storage}`);
     if (secure === true) args.push('--secure');

@@ -21,9 +21,9 @@ export const FIXES_0_4 = [
   {
     id: 'truthy-result-is-healthy',
     breaks: 'a bad value is promoted',
-    file: 'apps/sdk/src/config/live/health-guess.ts',
-    find: 'value === true || depth',
-    replace: 'value || depth',
+    file: 'apps/sdk/src/config/live/hook-results.ts',
+    find: 'each !== true && each !== undefined',
+    replace: '!each && each !== undefined',
     tests: ['apps/sdk/src/config/live/hook-results.isolated.test.ts', '--testNamePattern=fails with'],
     undoes: { release: '0.4.0', fix: 'passes only with a result that means healthy' },
   },
@@ -60,7 +60,7 @@ export const FIXES_0_4 = [
     file: 'apps/cli/src/commands/config/await-acceptance.ts',
     find: 'await acceptedBy(config, written, { timeoutMs, allowStarting: true }, following)',
     replace: '[]',
-    tests: ['test/e2e/cli/rollout-commands.test.ts', '--testNamePattern=--check exits with 11'],
+    tests: ['test/e2e/cli/rollout-commands.test.ts', '--testNamePattern=--if-accepted exits with 11'],
     undoes: { release: '0.4.0', fix: 'no longer succeed while instances fail to apply' },
   },
   {

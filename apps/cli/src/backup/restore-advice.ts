@@ -1,18 +1,7 @@
-import type { BackupHeader } from '@latchkey/backup';
 import { shellWord } from '../output/shell-word.js';
 import { dataDirectory } from '../supervisor/data-directory.js';
 import { encryptionKeyFile } from '../supervisor/default-encryption-key.js';
 import type { RestoredNode } from './restore-process.js';
-
-/** The cluster version from which the first leader of a restored cluster can raise its tokens. */
-const JUMPS_VERSION = 9;
-
-/** For nodes that are restored one by one. They cannot share the time of the restore, so only their leader can raise the tokens. */
-export const TOKENS_MAY_FALL = `fencing tokens can fall if these nodes run a release before 0.8, or with LATCHKEY_MAX_CLUSTER_VERSION below ${JUMPS_VERSION}. In that case restore a single node instead, with only itself in --peers, and then add the other members`;
-
-/** Whether the backup comes from such nodes. */
-export const isOfOlderNodes = ({ clusterVersion }: RestoredNode, { programVersion }: BackupHeader): boolean =>
-  clusterVersion < JUMPS_VERSION || programVersion.startsWith('0.7.');
 
 /** What the new cluster needs that a backup does not hold. @param dataDir null unless it was made for `latchkey up` */
 export function restoreNotes({ hasAuthentication, encryptionKeyIds }: RestoredNode, dataDir: string | null): string[] {

@@ -27,7 +27,6 @@ export type RestoredNode = {
   readonly revision: number;
   readonly rowCount: number;
   readonly digest: string;
-  readonly clusterVersion: number;
   readonly hasAuthentication: boolean;
   readonly encryptionKeyIds: readonly string[];
 };

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterHealthResult, MemberHealth, NodeReport } from '@latchkey/contracts';
 import { requestJson, type HttpOptions } from './http-client.js';
-import { ServiceError } from './service-error.js';
 
 const RETRY_MS = 100;
 const NOT_READY_PATIENCE_MS = 1_500;
@@ -9,7 +8,6 @@ const NOT_READY_PATIENCE_MS = 1_500;
 /**
  * Asks one node about all members, and asks again until each has tested its store since the call. A report whose test is still
  * outstanding after `patienceMs` has a `writeTestAgeMs` of null.
- * @returns no members for Latchkey 0.1
  * @throws ServiceError
  */
 export async function surveyMembers(
@@ -36,12 +34,7 @@ export async function surveyMembers(
 }
 
 async function membersOf(endpoint: string, options: HttpOptions): Promise<readonly MemberHealth[]> {
-  try {
-    const body = await requestJson({ ...options, endpoints: [endpoint] }, { method: 'GET', path: '/v1/cluster' });
-    // The wire contract of /v1/cluster.
-    return Array.isArray(body['members']) ? (body as ClusterHealthResult).members : [];
-  } catch (error) {
-    if (error instanceof ServiceError && error.code === 'NOT_FOUND') return [];
-    throw error;
-  }
+  const body = await requestJson({ ...options, endpoints: [endpoint] }, { method: 'GET', path: '/v1/cluster' });
+  // The wire contract of /v1/cluster.
+  return Array.isArray(body['members']) ? (body as ClusterHealthResult).members : [];
 }

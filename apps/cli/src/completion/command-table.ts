@@ -13,7 +13,7 @@ export type CommandEntry = {
   readonly commands: readonly Described[];
   /** Its own. Those of the first entry, the program, apply everywhere. */
   readonly options: readonly OptionEntry[];
-  /** Such as old names. They are not offered, but their values are completed. */
+  /** They are not offered, but their values are completed. */
   readonly hiddenOptions: readonly OptionEntry[];
   readonly arguments: Values;
 };

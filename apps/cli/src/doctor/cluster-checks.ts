@@ -106,13 +106,7 @@ export function checkPeers({ visits, nodes, newest }: Evidence): Finding[] {
     );
     const hasReported = nodes.some(({ status }) => status.nodeId === id);
     if (observers.size === 0)
-      return hasReported
-        ? []
-        : unknown(
-            [id],
-            `${id} is connected, but was not examined`,
-            'Add it to --endpoints: Latchkey 0.1 does not relay reports.',
-          );
+      return hasReported ? [] : unknown([id], `${id} is connected, but was not examined`, 'Add it to --endpoints.');
     const removal = hasLeader ? ` If it is gone for good, run "latchkey member remove ${id}".` : '';
     const action = hasReported
       ? `${id} is running. Check the firewall, the peer secret and the peer certificates.`
@@ -160,7 +154,7 @@ export function checkState(evidence: Evidence): Finding[] {
 export function checkVersions({ visits, nodes, newest }: Evidence): Finding[] {
   const members = visits.flatMap((visit) => visit.members).filter(({ reachable }) => reachable);
   const ofNodes = new Map([
-    ...members.map(({ id, version }) => [id, version ?? '0.1.0'] as const),
+    ...members.flatMap(({ id, version }) => (version === null ? [] : [[id, version] as const])),
     ...nodes.map(({ status }) => [status.nodeId, status.version] as const),
   ]);
   const builds = newest?.standby === undefined ? [...ofNodes] : buildsOf(newest);

@@ -14,7 +14,6 @@ const WRITE_TEST_PATIENCE_MS = 6_000;
 type Visit = {
   readonly endpoint: string;
   readonly status: StatusResult;
-  /** Empty for Latchkey 0.1. */
   readonly members: readonly MemberHealth[];
   readonly nodes: readonly NodeEvidence[];
   readonly clock: ClockReading | null;

@@ -26,7 +26,7 @@ export type ClockReading = { readonly id: string; readonly offsetMs: number; rea
 /** The Date header is cut to whole seconds. */
 const HALF_DATE_STEP_MS = 500;
 
-/** Reads one node through the routes that Latchkey 0.1 has too. @throws ServiceError */
+/** Reads one node through its own routes, without its peers. @throws ServiceError */
 export async function readDirectly(
   endpoint: string,
   options: HttpOptions,

@@ -19,7 +19,7 @@ export function checkStandbys({ newest }: Evidence): Finding[] {
       return warning(
         [name],
         `${name} cannot take over: it ${problem}`,
-        'Keep the active process running, and save its data now. Stop a standby of release 0.6 first: its takeover would end the only good copy.',
+        'Keep the active process running, and save its data now.',
       );
     if (problem !== null)
       return warning(

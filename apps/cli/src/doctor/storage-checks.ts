@@ -97,9 +97,8 @@ export function checkDurability(evidence: Evidence): Finding[] {
   });
 }
 
-export function checkQuota({ nodes, newest }: Evidence): Finding[] {
-  // Latchkey 0.1 has no quota.
-  const quota = newest?.quota ?? nodes.find(({ status }) => status.quota !== undefined)?.status.quota;
+export function checkQuota({ newest }: Evidence): Finding[] {
+  const quota = newest?.quota;
   if (quota === undefined || quota.state === 'ok') return [];
   const { dataBytes, quotaBytes } = quota;
   const used = `${Math.floor((100 * dataBytes) / quotaBytes)}% of the quota is used (${sizeText(dataBytes)} of ${sizeText(quotaBytes)})`;

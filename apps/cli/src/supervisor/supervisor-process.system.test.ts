@@ -46,8 +46,8 @@ describe.skipIf(platform() === 'win32')('a command that is killed and has no cha
     const ports = ['--client-port', String(clientPort), '--peer-port', String(peerPort)];
     const started =
       command === 'up'
-        ? start(['up', '--nodes', '1', '--storage', 'memory', '--data', directory, ...ports])
-        : start(['node', '--config', file, '--id', 'n1']);
+        ? start(['up', '--nodes', '1', '--storage', 'memory', '--data-dir', directory, ...ports])
+        : start(['node', '--config', file, '--node-id', 'n1']);
     await vi.waitUntil(() => answers(clientPort), { timeout: LIMIT_MS });
     started.kill('SIGKILL');
     await vi.waitUntil(async () => !(await answers(clientPort)), { timeout: LIMIT_MS });
@@ -58,7 +58,7 @@ describe('a command whose reader went away', () => {
   it('lets the nodes stop in order, whatever it would still have said', { tags: ['posix'] }, async () => {
     const [clientPort, peerPort] = [await findFreePort(), await findFreePort()];
     const ports = ['--client-port', String(clientPort), '--peer-port', String(peerPort)];
-    const started = start(['up', '--nodes', '1', '--storage', 'memory', '--data', directory, ...ports], {
+    const started = start(['up', '--nodes', '1', '--storage', 'memory', '--data-dir', directory, ...ports], {
       LATCHKEY_LOG_LEVEL: 'slow',
     });
     await vi.waitUntil(() => answers(clientPort), { timeout: LIMIT_MS });

@@ -1,29 +1,20 @@
 import { MAX_SYNC_FOLDER_BYTES, type HiddenSetting, type LayerOverrides } from '@latchkey/contracts';
 import { LatchkeyError, planFiles, type PlannedFolder } from '@latchkey/sdk-core';
 import type { SettingsFile } from './settings-folder.js';
-import { compareOneByOne } from './stepwise/older-nodes.js';
-import {
-  comparedFile,
-  errorOfFile,
-  isUnknownOperation,
-  requestOf,
-  type ComparedFile,
-  type SyncJob,
-} from './sync-job.js';
+import { compareOneByOne } from './stepwise/compare-one-by-one.js';
+import { comparedFile, errorOfFile, requestOf, type ComparedFile, type SyncJob } from './sync-job.js';
 
 export type Comparison = {
   readonly files: readonly ComparedFile[];
   /** One file that cannot be read leaves the others' comparisons, which a revert needs. */
   readonly errors: readonly unknown[];
-  /** Null from a node of 0.5, which does not look across layers. */
-  readonly hidden: readonly HiddenSetting[] | null;
-  /** Undefined from a node before 0.7. */
-  readonly overrides?: LayerOverrides | undefined;
-  readonly hasRecords: boolean;
-  readonly recordsSteps?: boolean | undefined;
+  readonly hidden: readonly HiddenSetting[];
+  readonly overrides: LayerOverrides;
   /** How to store all changes at once; null if that is not possible. */
   readonly whole: (Pick<PlannedFolder, 'basis' | 'answers'> & { readonly files: readonly SettingsFile[] }) | null;
 };
+
+const NO_OVERRIDES: LayerOverrides = { byHand: [], shadowed: [] };
 
 /** @param check also asks the instances about the end state */
 export async function compareFolder(job: SyncJob, check: boolean): Promise<Comparison> {
@@ -34,19 +25,14 @@ export async function compareFolder(job: SyncJob, check: boolean): Promise<Compa
     if (isRefused(error)) {
       // One file's name, size or namespace fails the whole request, so ask about each.
       const single = await compareOneByOne(job);
-      if (single.errors.length > 0) return { ...single, hidden: null, hasRecords: false, whole: null };
+      if (single.errors.length > 0) return { ...single, hidden: [], overrides: NO_OVERRIDES, whole: null };
     }
-    if (!isUnknownOperation(error)) throw error;
-    if ((job.context.source ?? job.context.takeOver) !== undefined)
-      throw new LatchkeyError('UPGRADE_REQUIRED', 'a source of settings needs Latchkey 0.6 on every node');
-    return { ...(await compareOneByOne(job)), hidden: null, hasRecords: false, whole: null };
+    throw error;
   }
 }
 
 const isRefused = (error: unknown): boolean =>
-  error instanceof LatchkeyError &&
-  ['INVALID_ARGUMENT', 'TOO_LARGE', 'PERMISSION_DENIED'].includes(error.code) &&
-  !isUnknownOperation(error);
+  error instanceof LatchkeyError && ['INVALID_ARGUMENT', 'TOO_LARGE', 'PERMISSION_DENIED'].includes(error.code);
 
 async function compareGroup(job: SyncJob, group: readonly SettingsFile[], check: boolean): Promise<Comparison> {
   const folder = group[0] === job.files[0] && { folder: job.files.map(({ namespace }) => namespace) };
@@ -57,16 +43,8 @@ async function compareGroup(job: SyncJob, group: readonly SettingsFile[], check:
     if (result instanceof LatchkeyError) errors.push(errorOfFile(result, file));
     else if (result !== undefined) files.push(comparedFile(result, file));
   }
-  const { hidden, overrides, hasRecords, recordsSteps, isAtomic, basis, answers } = planned;
-  return {
-    files,
-    errors,
-    hidden,
-    overrides,
-    hasRecords,
-    recordsSteps,
-    whole: isAtomic ? { files: group, basis, answers } : null,
-  };
+  const { hidden, overrides, isAtomic, basis, answers } = planned;
+  return { files, errors, hidden, overrides, whole: isAtomic ? { files: group, basis, answers } : null };
 }
 
 /** A folder that is too large for one request is still one change if the files that change are not. */
@@ -78,18 +56,10 @@ async function compareGroups(
   const parts: Comparison[] = [];
   for (const group of groups) parts.push(await compareGroup(job, group, false));
   const [files, errors] = [parts.flatMap((each) => each.files), parts.flatMap((each) => each.errors)];
-  const hidden = parts.flatMap((each) => each.hidden ?? []);
+  const hidden = parts.flatMap((each) => each.hidden);
   const [changed, ...more] = groupsOf(files.flatMap(({ file, changes }) => (changes.length > 0 ? file : [])));
   if (changed === undefined || more.length + errors.length > 0)
-    return {
-      files,
-      errors,
-      hidden,
-      overrides: joinedOverrides(parts),
-      hasRecords: parts.every((each) => each.hasRecords),
-      recordsSteps: parts.every((each) => each.recordsSteps),
-      whole: null,
-    };
+    return { files, errors, hidden, overrides: joinedOverrides(parts), whole: null };
   const joint = await compareGroup(job, changed, check);
   const isUnchanged = ({ namespace, by }: HiddenSetting): boolean =>
     by.length === 0 && !changed.some((each) => each.namespace === namespace);
@@ -97,15 +67,14 @@ async function compareGroups(
     ...joint,
     overrides: joinedOverrides([...parts, joint]),
     files: files.map((each) => joint.files.find(({ file }) => file === each.file) ?? each),
-    hidden: [...hidden.filter(isUnchanged), ...(joint.hidden ?? [])],
+    hidden: [...hidden.filter(isUnchanged), ...joint.hidden],
   };
 }
 
 /** The last comparison of a namespace decides, because it has seen the most changes. */
-function joinedOverrides(parts: readonly Comparison[]): LayerOverrides | undefined {
-  let joined: LayerOverrides = { byHand: [], shadowed: [] };
+function joinedOverrides(parts: readonly Comparison[]): LayerOverrides {
+  let joined = NO_OVERRIDES;
   for (const { overrides, files } of parts) {
-    if (overrides === undefined) return undefined;
     const isOfOthers = ({ path }: { readonly path: string }): boolean =>
       !files.some(({ file }) => path.startsWith(`${file.namespace}/`));
     const byHand = new Map([...joined.byHand.filter(isOfOthers), ...overrides.byHand].map((each) => [each.path, each]));

@@ -9,20 +9,17 @@ import { misspellingsOf, placesOf, type Misspelling, type Place } from './misspe
 import { allowedFallbacks } from './settings-folder.js';
 import { checkedSteps, type CheckedStep } from './stepwise/checked-steps.js';
 import { mixedMaps, type MixedMap } from './stepwise/mixed-maps.js';
-import { hiddenInFleet } from './stepwise/older-nodes.js';
 import type { ComparedFile, SyncJob } from './sync-job.js';
 import { variableClashes, type VariableClash } from './variable-clashes.js';
 import { hasFailed, mergedVerdicts } from './verdicts.js';
 
 export type FolderPlan = Effects &
-  Pick<Comparison, 'whole' | 'hasRecords' | 'recordsSteps'> & {
+  Pick<Comparison, 'whole'> & {
     readonly source: string | null;
     /** The changes are stored under one revision, and not in `steps`. */
     readonly isAtomic: boolean;
     /** The instances accept the end state, but not every step. */
     readonly failsMidway: boolean;
-    /** The instances whose SDK could be asked only about a part of the change. */
-    readonly inexact: readonly InstanceVerdict[];
     readonly files: readonly ComparedFile[];
     readonly ignored: readonly string[];
     /** The layers of each kind of live object, earliest first. */
@@ -61,7 +58,7 @@ export async function planFolder(
   comparison: Comparison,
   checksStored: boolean = false,
 ): Promise<FolderPlan> {
-  const { files, whole, hasRecords } = comparison;
+  const { files, whole, hidden } = comparison;
   const changes: Changes = new Map(files.map(({ file, changes: list }) => [file.namespace, list]));
   const fleet = await readFleet(job.latchkey, [...changes.keys()]);
   const { steps, instances, failsMidway } = await askedSteps(job, fleet, comparison);
@@ -80,18 +77,13 @@ export async function planFolder(
   );
   const unused = [...placesOf(changes, 'added'), ...written].filter(isUnused);
   for (const file of checksStored ? files : []) unused.push(...(await unusedOfStored(job, fleet, file)));
-  const hidden = comparison.hidden ?? hiddenInFleet(job, fleet, files);
   const isInConflict = files.some(hasConflict) || hidden.some(isRefusal);
-  const inexact = new Set(whole?.answers?.inexact);
   return {
     ...effects,
     whole,
-    hasRecords,
-    recordsSteps: comparison.recordsSteps,
     source: job.context.source ?? null,
     isAtomic: whole !== null && job.rollout.stages.length === 0,
     failsMidway,
-    inexact: instances.filter(({ lease }) => inexact.has(lease)),
     files,
     ignored: job.ignored,
     stacks: fleet.stacks.map(({ namespaces }) => namespaces),
@@ -121,7 +113,7 @@ function overridesOf(
   overriding: readonly string[],
   checksStored: boolean,
 ): Pick<FolderPlan, 'overriding' | 'layerEdits' | 'shadowed'> {
-  const { byHand = [], shadowed = [] } = overrides ?? {};
+  const { byHand, shadowed } = overrides;
   const known = new Set(overriding);
   return {
     overriding,

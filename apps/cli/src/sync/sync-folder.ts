@@ -1,5 +1,4 @@
 // The two commands on a folder, apart from their flags.
-import { LatchkeyError } from '@latchkey/sdk';
 import { CliError } from '../cli-error.js';
 import type { PlanFormat } from '../commands/config/show-plan.js';
 import type { Following } from '../commands/rollouts/follow-rollout.js';
@@ -27,9 +26,6 @@ export async function showFolderPlan(
   const comparison = await compareFolder(job, true);
   const { files: compared, errors } = comparison;
   if (errors.length > 0) throw errors[0];
-  const newFlag = format.allLayers === true ? '--all-layers' : format.undoneDeletions === true && '--undone-deletions';
-  if (newFlag !== false && comparison.overrides === undefined)
-    throw new LatchkeyError('UPGRADE_REQUIRED', `${newFlag} needs Latchkey 0.7 on every node`);
   // A pull request's plan is about its own change.
   const checksStored = format.exitCode === true || compared.every(({ changes }) => changes.length === 0);
   const plan = {

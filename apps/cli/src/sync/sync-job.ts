@@ -52,8 +52,6 @@ export async function callSync(job: SyncJob, file: SettingsFile, options: Option
       file,
     );
   } catch (error) {
-    if (isUnknownOperation(error))
-      throw new LatchkeyError('UPGRADE_REQUIRED', 'settings from a folder need Latchkey 0.5 on every node');
     throw error instanceof LatchkeyError ? errorOfFile(error, file) : error;
   }
 }
@@ -72,6 +70,3 @@ export function errorOfFile(error: LatchkeyError, { fileName }: SettingsFile): L
     error.message = `${fileName}: ${error.message}`;
   return error;
 }
-
-export const isUnknownOperation = (error: unknown): boolean =>
-  error instanceof LatchkeyError && error.code === 'INVALID_ARGUMENT' && error.details['field'] === 'op';

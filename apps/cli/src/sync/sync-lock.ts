@@ -1,5 +1,5 @@
 // The lock on a folder's namespaces: Lamport's bakery lock, with each ticket in a label of the sync's session. A named lock would need a
-// grant that pipelines' tokens lack, and older CLIs would not wait for it. They use the same label, with their clock as the ticket.
+// grant that pipelines' tokens lack.
 // A token sees only its identity's sessions. Between identities, the node refuses a write that was planned before another sync's.
 import { randomUUID } from 'node:crypto';
 import { MAX_LABEL_VALUE_BYTES, type ListedInstance } from '@latchkey/contracts';

@@ -213,24 +213,9 @@ function vanishedText(
   );
 }
 
-function deliveryWarnings({
-  inexact,
-  whole,
-  hasRecords,
-  steps,
-}: Pick<FolderPlan, 'inexact' | 'whole' | 'hasRecords' | 'steps'>): readonly string[] {
-  const older = servicesText([...new Set(inexact.map(({ name }) => name))]);
-  const why = hasRecords
-    ? `one change holds at most ${MAX_CHANGE_KEYS} keys and ${MAX_CHANGE_BYTES} bytes, from ${MAX_SYNC_FOLDER_BYTES} bytes of files`
-    : 'one change of several namespaces needs cluster version 8';
-  return [
-    ...(inexact.length === 0
-      ? []
-      : [
-          `${older} could not be asked exactly about the end state, because its SDK is older than 0.6; upgrade it, or change one of its layers at a time`,
-        ]),
-    ...(whole === null && steps.length > 1 ? [`the files are written one after the other, because ${why}`] : []),
-  ];
+function deliveryWarnings({ whole, steps }: Pick<FolderPlan, 'whole' | 'steps'>): readonly string[] {
+  const why = `one change holds at most ${MAX_CHANGE_KEYS} keys and ${MAX_CHANGE_BYTES} bytes, from ${MAX_SYNC_FOLDER_BYTES} bytes of files`;
+  return whole === null && steps.length > 1 ? [`the files are written one after the other, because ${why}`] : [];
 }
 
 const servicesText = (services: readonly string[]): string =>
@@ -387,6 +372,5 @@ export function folderJson(plan: FolderPlan): object {
     shadowed: plan.shadowed,
     source: plan.source,
     atomic: plan.isAtomic,
-    inexact: plan.inexact.map(({ lease }) => lease),
   };
 }

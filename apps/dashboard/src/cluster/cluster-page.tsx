@@ -162,7 +162,7 @@ function Members({ members, leaderId, peerScheme }: ClusterHealthResult): ReactN
         Health: (member) => <Health {...member} />,
         Lag: ({ lagEntries: lag }) => (lag === null ? null : `${formatCount(lag)} ${lag === 1 ? 'entry' : 'entries'}`),
         'Disk write': ({ report }) => (report?.disk.writes ? formatDuration(report.disk.meanMs) : null),
-        Version: ({ version, reachable }) => version ?? (reachable ? '0.1' : null),
+        Version: ({ version }) => version,
         'Peer address': ({ peerUrl }) => (
           <span className="mono">{peerScheme ? peerUrl?.replace(/^https?(?=:)/, peerScheme) : peerUrl}</span>
         ),

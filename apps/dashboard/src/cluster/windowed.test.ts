@@ -41,10 +41,6 @@ describe('the points of a chart', () => {
     expect(windowed(samples).at(-1)).toMatchObject({ commitMeanMs: 2, commitMaxMs: 101, diskMeanMs: 3 });
   });
 
-  it('weighs the samples of an older leader, which have no counts, alike', () => {
-    expect(windowed(samplesOf(3, { 0: { commitMeanMs: 2 }, 2: { commitMeanMs: 4 } })).at(-1)?.commitMeanMs).toBe(3);
-  });
-
   it('bridges a short pause in the latencies, and leaves a gap for a long one', () => {
     const points = windowed(samplesOf(21, { 0: { commitMeanMs: 2 }, 20: { commitMeanMs: 6 } }));
     expect(points.map(({ commitMeanMs }) => commitMeanMs)).toEqual([...Array(15).fill(2), ...Array(5).fill(null), 6]);

@@ -2,11 +2,8 @@ import type { ChangeContext, ConfigNote, ConfigWarning } from '@latchkey/contrac
 import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type * as z from 'zod';
 import type { GetSettingHistoryResponse, SettingVersion } from '../../../server/src/config/config.schemas.js';
-import { ownMember, POLL_MS, useAuth, useCluster } from '../api/queries.js';
+import { POLL_MS, useAuth } from '../api/queries.js';
 import { request } from '../api/request.js';
-
-/** The first cluster version that stores authors and comments. */
-const NOTES_VERSION = 5;
 
 /** A deletion has no `value`. */
 export type Version = z.output<typeof SettingVersion>;
@@ -63,8 +60,6 @@ export function useHistory(path: string, revision: number): UseQueryResult<Histo
 
 export function useNote(comment: string): Note {
   const author = useAuth().data?.identity ?? 'dashboard';
-  const version = ownMember(useCluster().data)?.report?.status.clusterVersion ?? NOTES_VERSION;
-  if (version < NOTES_VERSION) return {};
   return comment === '' ? { author } : { author, comment };
 }
 

@@ -14,7 +14,6 @@ import { namespaceProblem } from '../config/settings-api.js';
 import { formatCount } from '../format.js';
 import { readersOfKeys, type Readers } from '../rollouts/rollouts-api.js';
 import { useMay } from '../namespace/namespace-api.js';
-import { FleetGate } from './fleet-gate.js';
 import { InstanceName, LabelList, matchesInstance } from './instance-name.js';
 
 const PAGE_SIZE = 25;
@@ -32,9 +31,7 @@ export function InstancesPage(): ReactNode {
           With read on a namespace, its Instances tab under Configuration shows all that read it.
         </Text>
       )}
-      <FleetGate>
-        <InstanceList search={search} />
-      </FleetGate>
+      <InstanceList search={search} />
     </Panel>
   );
 }

@@ -9,10 +9,7 @@ import { Panel } from '../components/panel.js';
 import { Notice, Tag } from '../components/tones.js';
 import { Warnings } from '../config/warnings.js';
 import { counted, formatCount } from '../format.js';
-import { useHasFleet } from '../instances/fleet-gate.js';
 
-/** The first cluster version with plans. */
-const PLAN_VERSION = 7;
 const PAGE_SIZE = 10;
 const MAX_FINDINGS = 5;
 /** Worst first. */
@@ -33,14 +30,11 @@ export function usePlan<Result extends Plan>(
   ask: () => Promise<Result>,
   isPossible: boolean,
 ): UseQueryResult<Result> {
-  const enabled = useHasFleet(PLAN_VERSION) && isPossible;
-  return useQuery({ queryKey: ['plan', subject], queryFn: ask, enabled, staleTime: Infinity });
+  return useQuery({ queryKey: ['plan', subject], queryFn: ask, enabled: isPossible, staleTime: Infinity });
 }
 
 export function PlanView({ query }: { readonly query: UseQueryResult<Plan> }): ReactNode {
   const { data: plan, error, isFetching, refetch } = query;
-  if (!useHasFleet(PLAN_VERSION))
-    return <Text c="dimmed">A plan of what this change will do needs cluster version {PLAN_VERSION}.</Text>;
   if (!query.isEnabled) return null;
   const again = (
     <Button size="compact-sm" variant="default" onClick={() => isFetching || void refetch()}>

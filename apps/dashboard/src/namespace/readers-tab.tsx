@@ -8,7 +8,6 @@ import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
 import { Tag } from '../components/tones.js';
 import { formatCount } from '../format.js';
-import { FleetGate } from '../instances/fleet-gate.js';
 import { InstanceName, LabelList, matchesInstance } from '../instances/instance-name.js';
 import { readersOfKeys } from '../rollouts/rollouts-api.js';
 import type { Workspace } from './workspace.js';
@@ -33,19 +32,17 @@ export function ReadersTab({
       title="Who runs which setting"
       actions={<SearchBox label="Search instances, keys, states" onSearch={setSearch} />}
     >
-      <FleetGate>
-        <Loaded query={readers}>
-          {({ instances }) =>
-            instances.length === 0 ? (
-              <Empty title={`No instance reports on ${namespace}`}>
-                An SDK client appears here while it has a live value of this namespace.
-              </Empty>
-            ) : (
-              <ReaderTable readers={instances} search={sought} keys={keys} />
-            )
-          }
-        </Loaded>
-      </FleetGate>
+      <Loaded query={readers}>
+        {({ instances }) =>
+          instances.length === 0 ? (
+            <Empty title={`No instance reports on ${namespace}`}>
+              An SDK client appears here while it has a live value of this namespace.
+            </Empty>
+          ) : (
+            <ReaderTable readers={instances} search={sought} keys={keys} />
+          )
+        }
+      </Loaded>
     </Panel>
   );
 }

@@ -1,7 +1,6 @@
 import type { RolloutPlan } from '@latchkey/contracts';
 import { Button, Group, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
-import { FLEET_VERSION, useHasFleet } from '../instances/fleet-gate.js';
 import { PlanForm } from '../rollouts/plan-form.js';
 import { DEFAULT_PLAN, planOf, planProblems, type PlanText } from '../rollouts/plan-text.js';
 import { isRunning, nameOf } from '../rollouts/rollouts-api.js';
@@ -23,7 +22,6 @@ type Props = {
 /** Why no check or roll-out can start; null if one can. */
 function useObstacle({ readers, rollouts }: Workspace): string | null {
   const running = rollouts.data?.rollouts.find(isRunning);
-  if (!useHasFleet()) return `Checks and roll-outs need cluster version ${FLEET_VERSION}.`;
   if (running !== undefined) return `${nameOf(running)} is running. Saving one of its keys aborts it.`;
   return readers.data?.instances.length === 0 ? 'Checks and roll-outs need a running instance.' : null;
 }

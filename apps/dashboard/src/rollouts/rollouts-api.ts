@@ -5,7 +5,6 @@ import type { RolloutStatus } from '../../../server/src/rollouts/rollouts.schema
 import { POLL_MS, pollMsOfList, useLive } from '../api/queries.js';
 import { request } from '../api/request.js';
 import { namespaceRoute } from '../config/settings-api.js';
-import { useHasFleet } from '../instances/fleet-gate.js';
 import { hrefOf } from '../shell/route.js';
 
 export const RUNNING_POLL_MS = 500;
@@ -28,7 +27,7 @@ export const rolloutHref = ({ namespace, id }: RolloutSummary): string =>
 export function useRollouts(namespace?: string): UseQueryResult<Rollouts> {
   const pollMs = (data: Rollouts | undefined): number =>
     namespace !== undefined && data?.rollouts.some(isRunning) === true ? RUNNING_POLL_MS : POLL_MS;
-  return useLive('rollouts', { namespace }, { enabled: useHasFleet(), pollMs });
+  return useLive('rollouts', { namespace }, { pollMs });
 }
 
 type Status = z.output<typeof RolloutStatus>;
@@ -61,7 +60,7 @@ export function useRunning(namespace: string): Running | null {
 /** With `revision`, only the readers that it concerns, and their state with respect to it. */
 export function useReaders(namespace: string, revision?: number): UseQueryResult<Readers> {
   const pollMs = (data: Readers | undefined): number => pollMsOfList(data?.instances);
-  return useLive(`${namespaceRoute(namespace)}/-/status`, { revision }, { enabled: useHasFleet(), pollMs });
+  return useLive(`${namespaceRoute(namespace)}/-/status`, { revision }, { pollMs });
 }
 
 /** A reader of layers also sees the settings above its path. */

@@ -106,14 +106,11 @@ export type ConfigImportOptions = ConfigChangeOptions &
     readonly rollout?: RolloutPlan;
   };
 
-/**
- * Whether any change option is set. If none is, a write is a plain put or delete, which a cluster of any version
- * accepts.
- */
+/** Whether any change option is set. If none is, a write is a plain put or delete. */
 export const hasChangeOptions = (options: ConfigChangeOptions): boolean =>
   Boolean(options.strict) || Object.keys(options).some((name) => ['author', 'comment', 'ifLockHeld'].includes(name));
 
-/** Reduces a lock to the fields that are sent. `strict: false` is left out, so that older nodes take the request. */
+/** Reduces a lock to the fields that are sent. `strict: false` is left out, because a plain put or delete has no such field. */
 export function wireOptions<Options extends ConfigChangeOptions>(given: Options): Options & ChangeContext {
   const options = { ...given };
   if (!options.strict) Reflect.deleteProperty(options, 'strict');

@@ -52,7 +52,6 @@ import {
   type RollbackOptions,
 } from './config-options.js';
 import type { ConfigParts } from './config-parts.js';
-import { rollBackOnOlderNode } from './older-nodes.js';
 import { Rollout, type RolloutOptions, type StartedRollout } from './rollouts/rollout.js';
 import { waitForInstances, type ConfigStatus, type WaitForInstancesOptions } from './rollouts/wait-for-instances.js';
 import { revealRecords, type RevealOptions } from './secrets/reveal.js';
@@ -223,16 +222,10 @@ export class ConfigClient {
   async rollback(key: string, options: RollbackOptions): Promise<ConfigWritten & StartedRollout> {
     CHECK.rollback(options);
     const fullKey = this.#fullKey(key);
-    const { toRevision } = options;
-    const isPlain = !hasChangeOptions(options) && options.rollout === undefined;
-    const {
-      revision,
-      rollout,
-      warnings,
-      notes,
-    }: Partial<ReviewedDiff> & { readonly revision: number } & StartedRollout =
-      (isPlain ? await rollBackOnOlderNode(this.requests, fullKey, toRevision) : null) ??
-      (await this.rollbackAll({ ...(isPlain ? { toRevision } : options), key: fullKey.slice(this.#keyPrefix.length) }));
+    const { revision, rollout, warnings, notes } = await this.rollbackAll({
+      ...options,
+      key: fullKey.slice(this.#keyPrefix.length),
+    });
     return { revision, ...warned(warnings, notes), ...(rollout === undefined ? {} : { rollout }) };
   }
 

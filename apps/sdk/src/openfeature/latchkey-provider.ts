@@ -22,7 +22,7 @@ export type LatchkeyProviderOptions = {
   readonly namespace: string;
   /** Keeps the flags in this file, and starts from it if the cluster gives no valid ones within a second. */
   readonly lastKnownGoodFile?: string;
-  /** Asked about once a second while this instance is a canary of a roll-out. False, an unhealthy result or a throw aborts the roll-out. */
+  /** Asked about once a second while this instance is a canary of a roll-out. False or a throw aborts the roll-out. */
   health?(this: void): boolean | void | Promise<boolean | void>;
 };
 

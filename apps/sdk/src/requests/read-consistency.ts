@@ -9,10 +9,7 @@ export type ConsistencyOptions = {
 
 export const CONSISTENCY_RULES: Rules<ConsistencyOptions> = { consistency: CHECKED_LATER };
 
-/**
- * The `consistency` field of a request. It is left out for the default, because older nodes refuse it on some
- * operations.
- */
+/** The `consistency` field of a request, which is left out for the default. */
 export const consistencyField = ({ consistency }: ConsistencyOptions): { readonly consistency?: Consistency } =>
   consistency === undefined || consistency === 'linearizable' ? {} : { consistency };
 

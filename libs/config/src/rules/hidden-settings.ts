@@ -1,5 +1,5 @@
 // What no comparison of one key shows: a reader's value is made of several keys and layers.
-import { atOnce, type Steps } from '@latchkey/scheduler/steps';
+import type { Steps } from '@latchkey/scheduler/steps';
 import { isFolder, keysAbove, MergedLayers, type LayerSetting } from './merge-layers.js';
 
 /** A setting that readers must go on seeing as it is. A `value` is undefined if the key is deleted, also in a change. */
@@ -70,9 +70,6 @@ export function* hiddenSettings<Item extends Guarded>(
   }
   return hidden;
 }
-
-export const hiddenSettingsAtOnce = <Item extends Guarded>(stack: ChangedStack, all: readonly Item[]): Hidden<Item>[] =>
-  atOnce(hiddenSettings(stack, all));
 
 /** Leaves out the changes that a later layer overrides, and the deletions, unless only those explain it. */
 function causesAmong(changes: readonly LayerSetting[], { after }: Views): readonly LayerSetting[] {

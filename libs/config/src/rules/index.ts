@@ -3,11 +3,4 @@ export { isFolder, keysAbove, MergedLayers, withOverriddenFields, type LayerSett
 export { variableName } from './variable-name.js';
 export { FLAG_FIELDS } from './flag-fields.js';
 export { SecretNames, spellingOf, type SecretValueOf } from './secret-names.js';
-export {
-  hiddenSettings,
-  hiddenSettingsAtOnce,
-  isOverwritten,
-  withChanges,
-  type Guarded,
-  type Hidden,
-} from './hidden-settings.js';
+export { hiddenSettings, isOverwritten, withChanges, type Guarded, type Hidden } from './hidden-settings.js';

@@ -163,7 +163,7 @@ type FolderPlanResult = {
   readonly files: readonly ((SyncResult & { readonly isRecorded: boolean }) | { readonly error: ErrorBody })[];
   readonly hidden: readonly HiddenSetting[];
   /** Absent before 0.7. */
-  readonly overrides?: LayerOverrides;
+  readonly overrides: LayerOverrides;
   readonly basis: PlanBasis;
   /** The cluster version is 8 or later. */
   readonly hasRecords: boolean;

@@ -76,7 +76,7 @@ function helpOf(command: Command): string[] {
  * a section after that command, so that the page can go on with rules that the help leaves out.
  */
 export function commandReference(page: string): Record<string, string> {
-  const program = createProgram(processOutput, false, []);
+  const program = createProgram(processOutput, false);
   const commands = subcommandsOf(program);
   const groups = Array.from(new Set(commands.map((command) => command.helpGroup())), (heading) => ({
     title: heading.replace(/:$/, ''),

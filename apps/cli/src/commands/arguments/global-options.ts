@@ -17,7 +17,7 @@ export type GlobalOptions = {
 const DEFAULT_TIMEOUT = '10s';
 const DEFAULT_ENDPOINTS = 'http://127.0.0.1:7301,7302,7303';
 
-export function addGlobalOptions(program: Command, argv: readonly string[]): void {
+export function addGlobalOptions(program: Command): void {
   program
     .addOption(
       new Option('--endpoints <urls>', 'comma-separated node URLs; a bare port reuses the previous host')
@@ -28,16 +28,8 @@ export function addGlobalOptions(program: Command, argv: readonly string[]): voi
     .option('--json', 'print machine-readable JSON', false)
     .option('--token-file <file>', 'file with the token (env: LATCHKEY_TOKEN_FILE, or the token in LATCHKEY_TOKEN)')
     .option('--ca <file>', 'CA certificate of the nodes (env: LATCHKEY_CA)')
-    .option('--cert <file>', 'client certificate (env: LATCHKEY_CERT)');
-  if (!hasOwnKeyFlag(argv)) program.option('--key <file>', 'private key of the client certificate (env: LATCHKEY_KEY)');
-}
-
-/** In `kv watch`, `--key` is the old name of `--exact`, unless `--cert` shows that a private key is meant. */
-function hasOwnKeyFlag(argv: readonly string[]): boolean {
-  const words = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
-  return (
-    ['kv', 'watch', '--key'].every((word) => words.includes(word)) && !words.some((word) => /^--cert(=|$)/.test(word))
-  );
+    .option('--cert <file>', 'client certificate (env: LATCHKEY_CERT)')
+    .option('--key <file>', 'private key of the client certificate (env: LATCHKEY_KEY)');
 }
 
 type GlobalFlags = { readonly endpoints: string; readonly json: boolean; readonly timeout: string };

@@ -1,7 +1,6 @@
 import type { AuthInfo } from '@latchkey/contracts';
 import { Option, type Command } from 'commander';
 import { requestJson, type HttpRequest } from '../../client/http-client.js';
-import { ServiceError } from '../../client/service-error.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions } from '../arguments/global-options.js';
 
@@ -27,9 +26,7 @@ export async function requestAndPrint<Result>(
   textOf: (result: Result) => string,
 ): Promise<Result> {
   const options = globalOptions(command);
-  const response = await requestJson(options, { ...request, isRepeatable: request.method === 'GET' }).catch(
-    explainOldNode,
-  );
+  const response = await requestJson(options, { ...request, isRepeatable: request.method === 'GET' });
   // The caller names the wire contract of its route.
   const result = response as Result;
   if (options.json) output.json(result);
@@ -50,10 +47,4 @@ export async function adviseIfOff(command: Command, output: Output, consequence:
   const info: Partial<AuthInfo> = await requestJson(options, { method: 'GET', path: '/v1/auth' }).catch(() => ({}));
   if (info.enabled === false)
     output.note(`Authentication is off, so ${consequence}. Turn it on with "latchkey auth enable".`);
-}
-
-function explainOldNode(error: unknown): never {
-  if (!(error instanceof ServiceError) || !error.message.startsWith('no such route')) throw error;
-  const message = 'the node has no such route; authentication needs Latchkey 0.2 on every node';
-  throw new ServiceError({ code: 'UPGRADE_REQUIRED', message, retry: 'never', details: {} });
 }

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import { checkBackupFile, type CheckedBackup } from '../../backup/backup-file.js';
-import { isOfOlderNodes, nextStep, restoreNotes, TOKENS_MAY_FALL } from '../../backup/restore-advice.js';
+import { nextStep, restoreNotes } from '../../backup/restore-advice.js';
 import { restoreOneNode, type RestoredNode, type RestoreTarget } from '../../backup/restore-process.js';
 import { failure, usageError } from '../../cli-error.js';
 import { listenForInterrupt } from '../../client/interrupt.js';
@@ -188,9 +188,6 @@ function tell(
   const { clusterId, revision, rowCount, hasAuthentication, encryptionKeyIds } = first;
   const { clusterId: from, revision: fromRevision } = backup.header;
   const sha256 = backup.digest;
-  const isPartial = nodes.length < memberCount;
-  const isAtRisk = isPartial && isOfOlderNodes(first, backup.header);
-  if (isAtRisk || (isPartial && json)) output.note(`${isAtRisk ? 'warning' : 'note'}: ${TOKENS_MAY_FALL}`);
   if (json) {
     const nodeIds = nodes.map(({ nodeId }) => nodeId);
     return output.json({
@@ -214,5 +211,4 @@ function tell(
   output.line(`its revisions go on after ${revision}; SHA-256 of the backup ${sha256}`);
   output.line(nextStep(dataDir, memberCount));
   for (const note of restoreNotes(first, dataDir)) output.line(note);
-  if (isPartial && !isAtRisk) output.line(TOKENS_MAY_FALL);
 }

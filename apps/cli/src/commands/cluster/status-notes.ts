@@ -3,10 +3,8 @@ import { buildsOf, laggingOf } from '../../client/processes.js';
 
 /** What needs an operator's attention: the nodes' warnings, mixed clusters, version skew and the quota. Empty for a healthy cluster. */
 export function statusNotes(statuses: readonly StatusResult[]): string[] {
-  // Nodes of Latchkey 0.1 report neither.
-  const informed = statuses.filter(({ clusterVersion }) => clusterVersion !== undefined);
   const status =
-    informed.find(({ role }) => role === 'leader') ?? informed.find(({ leaderId }) => leaderId !== null) ?? informed[0];
+    statuses.find(({ role }) => role === 'leader') ?? statuses.find(({ leaderId }) => leaderId !== null) ?? statuses[0];
   if (status === undefined) return [];
   const { clusterVersion, supportedClusterVersion, quota } = status;
   const laggingMembers = laggingOf(status);

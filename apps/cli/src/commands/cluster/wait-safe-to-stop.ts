@@ -8,14 +8,11 @@ import { RequestFailure, ServiceError } from '../../client/service-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
-import { addOldName } from '../arguments/old-name.js';
 
 const POLL_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** One lost response must not end the wait, and a node that does not run must not prolong it. */
 const MAX_FAILURES = 3;
-/** Nodes before 0.7 send no code. These are their reasons for the code SPARE. */
-const SPARE_BEFORE_CODES = /have a majority|not a voter|can take over|goes on serving/;
 
 type Flags = { readonly nodeId?: string; readonly process?: string; readonly shutdown?: true };
 type Verdict = {
@@ -38,7 +35,6 @@ export function addWaitSafeToStopCommand(program: Command, output: Output): void
     .addOption(new Option('--node-id <id>', 'the node; needed with several endpoints').env('LATCHKEY_NODE_ID'))
     .option('--process <name>', 'with standbys: a process that "status" lists (default: the one at the endpoint)')
     .option('--shutdown', 'the whole cluster may be stopping: do not wait if all other voters are waiting too');
-  addOldName(wait, '--id <id>', '--node-id');
   wait.action(async (flags: Flags, command: Command) => {
     const options = globalOptions(command);
     if (!flags.nodeId && !flags.process && options.endpoints.length > 1)
@@ -106,7 +102,7 @@ async function askNode(options: GlobalOptions, flags: Flags): Promise<{ endpoint
       const { nodeId, process, safe, code, reason } = answer;
       if (typeof nodeId !== 'string' || typeof safe !== 'boolean' || typeof reason !== 'string')
         throw usageError(`${endpoint} did not respond with a verdict; check the endpoint URL`);
-      const isSpare = code === undefined ? SPARE_BEFORE_CODES.test(reason) : code === 'SPARE';
+      const isSpare = code === 'SPARE';
       return { endpoint, verdict: { nodeId, ...(typeof process === 'string' && { process }), safe, reason, isSpare } };
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
@@ -120,7 +116,6 @@ function whyNoVerdict(node: string, errors: readonly ServiceError[]): Error {
   const otherNodes = errors.flatMap(({ details }) => details['nodeId'] ?? []).map(String);
   const unexplained = errors.filter(({ details }) => details['nodeId'] === undefined);
   const refusal = unexplained.find(({ retry }) => retry === 'never');
-  if (refusal?.code === 'NOT_FOUND') return usageError('a node is too old for this command, which needs 0.4');
   if (refusal !== undefined) return refusal;
   if (unexplained.length === 0) return usageError(`the endpoints lead to ${otherNodes.join(', ')}, but not to ${node}`);
   const causes = [

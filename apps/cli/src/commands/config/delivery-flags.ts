@@ -2,7 +2,6 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { ReviewOptions, RolloutPlan, RolloutStage } from '@latchkey/sdk';
 import { usageError } from '../../cli-error.js';
 import { parseDurationMs } from '../../duration.js';
-import { addOldName } from '../arguments/old-name.js';
 
 /** How a change reaches the running instances. */
 export type Delivery =
@@ -23,9 +22,6 @@ export type DeliveryFlags = {
   readonly instanceTimeout?: string;
 };
 
-/** Commander looks for conflicts before the old name is replaced. */
-const IF_ACCEPTED = ['ifAccepted', 'check'];
-
 const modeOption = (flags: string, description: string, conflicts: readonly string[]): Option =>
   new Option(flags, description).conflicts([...conflicts]);
 
@@ -36,20 +32,18 @@ export function withDeliveryFlags(command: Command): Command {
     .optionsGroup(INSTANCES_HEADING)
     .addOption(
       modeOption('--wait', 'write, then fail unless every running instance accepts the change', [
-        ...IF_ACCEPTED,
+        'ifAccepted',
         'rollout',
         'dryRun',
       ]),
     )
     .addOption(
       modeOption('--if-accepted', 'write only if every running instance would accept the change', ['wait', 'rollout']),
-    );
-  addOldName(command, '--check', '--if-accepted').conflicts(['wait', 'rollout']);
-  command
+    )
     .addOption(
       modeOption('--rollout <stages>', 'check, then try it on more and more instances: 1,25%,100%', [
         'wait',
-        ...IF_ACCEPTED,
+        'ifAccepted',
         'dryRun',
       ]).argParser(parseStages),
     )

@@ -171,7 +171,7 @@ function addApply(parent: Command, output: Output): void {
     });
 }
 
-/** `payments/$PREFIX` with an empty variable must not prune the whole namespace. Nodes of 0.2 take no prefix. */
+/** `payments/$PREFIX` with an empty variable must not prune the whole namespace. */
 function parseFileScope(path: string): { readonly namespace: string; readonly prefix?: string } {
   const { namespace, prefix } = parseConfigPrefix(path);
   if (prefix !== '') return { namespace, prefix };

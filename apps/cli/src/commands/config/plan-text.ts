@@ -22,7 +22,7 @@ const VERDICTS: Readonly<Record<InstanceVerdict['verdict'], string>> = {
   rejected: 'rejected',
   silent: 'no answer in time',
   accepted: 'accepted',
-  validated: 'validated only; an older SDK or a slow validator cannot tell more',
+  validated: 'validated only; a slow validator cannot tell more',
   unaffected: 'not affected',
 };
 

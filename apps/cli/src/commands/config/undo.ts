@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 import type { ConfigUndoOptions, RecordedChange } from '@latchkey/sdk';
-import { LatchkeyError, undoAll } from '@latchkey/sdk-core';
+import { undoAll } from '@latchkey/sdk-core';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { globalOptions } from '../arguments/global-options.js';
@@ -22,7 +22,6 @@ export function addUndoCommand(parent: Command, output: Output): void {
     .addOption(
       new Option('--all', 'revert it in all namespaces and steps of its sync, or finish an undo').conflicts([
         'ifAccepted',
-        'check',
         'rollout',
         'strict',
       ]),
@@ -37,9 +36,7 @@ export function addUndoCommand(parent: Command, output: Output): void {
       { namespace, delivery, canPlan: all !== true },
       async (config, planned, latchkey) => {
         const request = { ...flags, ...scope, ...planned };
-        const result = await (all
-          ? undoAll(latchkey, { ...request, namespace }).catch(explainOldNode)
-          : config.undo(request));
+        const result = await (all ? undoAll(latchkey, { ...request, namespace }) : config.undo(request));
         const written = writtenDiff(result);
         const joint = all && {
           namespaces: [...new Set(result.changes.map(({ key }) => parseConfigKey(key).namespace))],
@@ -48,14 +45,6 @@ export function addUndoCommand(parent: Command, output: Output): void {
       },
     );
   });
-}
-
-function explainOldNode(error: unknown): never {
-  if (!(error instanceof LatchkeyError) || error.details['field'] !== 'all') throw error;
-  throw new LatchkeyError(
-    'UPGRADE_REQUIRED',
-    '--all needs Latchkey 0.7 on every node; undo each namespace with --revision',
-  );
 }
 
 function describe({ revision, updatedAtMs, author, comment }: RecordedChange): string {

@@ -7,7 +7,6 @@ import { printable } from '../../output/printable.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
 import { parseRevision } from '../arguments/revision.js';
-import { addOldName } from '../arguments/old-name.js';
 
 type WatchFlags = { readonly fromRevision?: number; readonly exact: boolean };
 
@@ -18,7 +17,6 @@ export function addKvWatchCommand(kv: Command, output: Output): void {
     .argument('<prefix>')
     .option('--exact', 'watch one exact key instead of a prefix', false)
     .addOption(new Option('--from-revision <revision>', 'start at this revision (inclusive)').argParser(parseRevision));
-  addOldName(watch, '--key', '--exact');
   watch.action(async (prefix: string, flags: WatchFlags, command: Command) => {
     const options = globalOptions(command);
     const { signal, stopListening } = listenForInterrupt();

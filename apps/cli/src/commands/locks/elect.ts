@@ -11,7 +11,6 @@ import type { Output } from '../../output/output.js';
 import { aborted } from '../../supervisor/stop-signals.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { parseValue } from '../arguments/json-value.js';
-import { addOldName } from '../arguments/old-name.js';
 
 type ElectFlags = { readonly ttl: string; readonly waitTimeout?: string; readonly string: boolean };
 
@@ -25,7 +24,6 @@ export function addElectCommand(program: Command, output: Output): void {
     .option('--wait-timeout <duration>', 'maximum time to campaign (default: no limit)')
     .summary('campaign in an election and lead until Ctrl-C')
     .description('Campaigns in an election and leads until Ctrl-C. Exits with 6 when leadership is lost.');
-  addOldName(elect, '--wait <duration>', '--wait-timeout');
   elect.action(async (name: string, text: string, flags: ElectFlags, command: Command) => {
     const options = globalOptions(command);
     const value = parseValue(text, flags.string, output.note);

@@ -27,7 +27,7 @@ export function noteHolderLater(latchkey: Latchkey, names: readonly string[], ou
 /** Rethrows a failed acquisition, adding the lock's name and holder to a refusal. */
 export async function rethrowWithHolder(error: unknown, latchkey: Latchkey, names: readonly string[]): Promise<never> {
   if (!(error instanceof LockHeldError)) throw error;
-  // The wire contract of both codes. Nodes before 0.3 name no holder after a wait.
+  // The wire contract of both codes.
   const told = error.holder as Holder | null;
   const { name, holder } =
     told !== null && names.length === 1 ? { name: names[0], holder: told } : await firstHeld(latchkey, names);

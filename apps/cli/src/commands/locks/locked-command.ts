@@ -12,7 +12,6 @@ import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { lockEnd } from './lock-end.js';
-import { addOldName } from '../arguments/old-name.js';
 
 type RunnerFlags = {
   readonly ttl: string;
@@ -31,15 +30,13 @@ export type LockedWork = (
 ) => Promise<number>;
 
 export function addRunnerArguments(command: Command): Command {
-  command
+  return command
     .argument('<command...>', 'command to run, after "--"')
     .option('--ttl <duration>', 'lease TTL: the lock expires this long after the last renewal', '10s')
     .option('--wait-timeout <duration>', 'maximum wait for the lock; 0s fails at once (default: no limit)')
     .option('--kill-after <duration>', 'grace period between SIGTERM and SIGKILL when the lock is lost', '1s')
     .option('--no-wait-children', 'release when the command exits, even if it leaves background processes')
     .usage('<name> [options] -- <command...>');
-  addOldName(command, '--wait <duration>', '--wait-timeout');
-  return command;
 }
 
 export async function runLockedCommand(

@@ -15,7 +15,6 @@ import { lineOf } from '../config/diff-text.js';
 import { warningText } from '../config/plan-text.js';
 import { followRollout } from './follow-rollout.js';
 import { firstOf, headline, phaseText } from './rollout-text.js';
-import { addOldName } from '../arguments/old-name.js';
 
 type Flags = { readonly watch?: true; readonly comment?: string };
 /** Returns the status to print, or null for none. */
@@ -46,12 +45,11 @@ export function addRolloutCommands(program: Command, output: Output): void {
     .summary('follow, promote and abort roll-outs of settings')
     .description('Manages the checks and roll-outs that --if-accepted and --rollout start.');
   addList(parent, output);
-  const status = addAction(parent.command('status'), output, (rollout, { watch, json }, config) =>
+  addAction(parent.command('status'), output, (rollout, { watch, json }, config) =>
     watch === true ? followToEnd(rollout, config, json, output) : rollout.status(),
   )
     .description('Shows the phase of a roll-out, the values that it tries, and its instances.')
     .option('--watch', 'show its progress until it ends, and fail if it is aborted');
-  addOldName(status, '--follow', '--watch');
   addAction(parent.command('promote'), output, async (rollout) => {
     await rollout.promote();
     return rollout.status();

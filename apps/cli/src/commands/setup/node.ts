@@ -9,7 +9,6 @@ import type { Output } from '../../output/output.js';
 import { watchOverOrphan } from '../../postgres/orphan-watch.js';
 import { withRuntimeSettings } from '../../supervisor/node-runtime.js';
 import { serverEntry } from '../../supervisor/server-process.js';
-import { addOldName } from '../arguments/old-name.js';
 
 const PASSED_ON: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'];
 
@@ -32,7 +31,6 @@ export function addNodeCommand(program: Command, output: Output): void {
     .option('--node-id <id>', 'with --config: id of the node to run')
     .option('--join', 'with --config: join an existing cluster; waits for "latchkey member add"', false)
     .addOption(new Option('--server-entry <file>').hideHelp());
-  addOldName(command, '--id <node>', '--node-id');
   command.hook('preAction', () => checkFlags(command));
   command.action(async (flags: NodeFlags) => {
     if (flags.config === undefined || flags.nodeId === undefined) {

@@ -5,7 +5,6 @@ import { startEmbeddedPostgres } from '../../postgres/embedded-postgres.js';
 import { stopWithStdin } from '../../supervisor/stop-signals.js';
 import { serverEntry } from '../../supervisor/server-process.js';
 import { globalOptions } from '../arguments/global-options.js';
-import { addOldName } from '../arguments/old-name.js';
 
 export const DEFAULT_NODES = 3;
 const DEFAULT_DATA = '.latchkey';
@@ -55,7 +54,6 @@ export function addUpCommand(program: Command, output: Output): void {
     .option('--fresh', 'delete the existing cluster data first')
     .addOption(new Option('--server-entry <file>').hideHelp())
     .addOption(new Option('--stop-with-stdin', 'for programs that start it: stop when stdin closes').hideHelp());
-  addOldName(up, '--data <directory>', '--data-dir');
   up.action(async (flags: UpFlags, command: Command) => {
     const { runUp } = await import('../../supervisor/run-up.js');
     const { humanReport, jsonReport } = await import('../../supervisor/up-report.js');

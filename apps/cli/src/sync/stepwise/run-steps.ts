@@ -1,4 +1,4 @@
-// Writes a folder file by file: for roll-outs, a change above the limit, and a cluster at version 7.
+// Writes a folder file by file: for roll-outs, and for a change above the limit.
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { RequestOf } from '@latchkey/contracts';
@@ -33,9 +33,7 @@ export async function runSteps(run: Run, plan: FolderPlan, written: Written[]): 
     const next = plan.steps[at + 1];
     const revision = await write(run, fileOf(files, step), step, {
       ifSyncRevision: syncRevisions.get(namespace) ?? 0,
-      ...(plan.recordsSteps === true && {
-        step: { run: id, index: written.length, ...(next && { next: next.namespace }) },
-      }),
+      step: { run: id, index: written.length, ...(next && { next: next.namespace }) },
     });
     if (revision === null) return false;
     if (revision === 0) continue;
@@ -44,9 +42,6 @@ export async function runSteps(run: Run, plan: FolderPlan, written: Written[]): 
     await refuseHidden(edits);
     if ((await appliedCount(run, namespace, revision)) === null) return false;
   }
-  // At cluster version 7, a dropped key is recorded on a key that equals the file's, of which there may have been none before.
-  for (const { file, changes, keyCount } of plan.hasRecords ? [] : files)
-    if (changes.length > 0 && changes.length >= keyCount) await callSync(run.job, file, { adopt: true });
   return areUnchangedApplied(run, files);
 }
 
@@ -61,7 +56,7 @@ async function refuseHiddenOnNode(
   // A comparison reads the whole folder, so it is not repeated before every step.
   if (!stacks.some((layers) => layers.includes(step.namespace) && (followsRollout || layers.some(isElsewhere)))) return;
   const written = new Set(step.changes.map(({ key }) => `${step.namespace}/${key}`));
-  const found = (await compareFolder(job, false)).hidden?.find(
+  const found = (await compareFolder(job, false)).hidden.find(
     (each) => isRefusal(each) && (isElsewhere(each.namespace) || each.by.some((path) => written.has(path))),
   );
   if (found === undefined) return;

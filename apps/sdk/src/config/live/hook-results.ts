@@ -1,6 +1,5 @@
 import { types } from 'node:util';
 import { warnOnce } from '../../options/option-warnings.js';
-import { isPlain, MAX_DEPTH, NO_VALUE } from './health-guess.js';
 
 type Observer = { next(value: unknown): void; error(error: unknown): void; complete(): void };
 type Observable = { subscribe(observer: Observer): { unsubscribe?(): void } | undefined };
@@ -20,39 +19,23 @@ export const isGenerator = (value: unknown): boolean =>
 const isState = (value: unknown): value is { getValue(): unknown } =>
   isObservable(value) && typeof Object(value).getValue === 'function';
 
-/** Waits for the work that a `health` hook has returned: a promise, an Observable, or a list or object of them. Gives what it produced. */
-export async function valuesOf(returned: unknown, limitMs: number, depth: number = 0): Promise<unknown> {
+/**
+ * Waits for what a `health` hook has returned: a result, or a promise or Observable of results.
+ * @returns the first result that is not healthy, or else true
+ */
+export async function healthOf(returned: unknown, limitMs: number): Promise<unknown> {
   const result = await returned;
   if (isGenerator(result)) throw new Error(`it ${NEVER_RAN}`);
-  if (isState(result)) return result.getValue();
-  if (isObservable(result)) {
-    const values = await emittedBy(result, limitMs, false);
-    return values.length === 0 ? NO_VALUE : values.length === 1 ? values[0] : values;
-  }
-  if (!hasWork(result, depth)) return result;
-  const settled = async (part: unknown): Promise<unknown> =>
-    hasWork(part, depth + 1) ? valuesOf(part, limitMs, depth + 1) : part;
-  if (Array.isArray(result)) return Promise.all(result.map(settled));
-  return Object.fromEntries(
-    await Promise.all(partsOf(result).map(async ([name, part]) => [name, await settled(part)])),
-  );
+  if (isState(result)) return verdictOf([result.getValue()]);
+  if (!isObservable(result)) return verdictOf([result]);
+  const values = await emittedBy(result, limitMs, false);
+  if (values.length === 0) throw new Error('its Observable completed without a value');
+  return verdictOf(values);
 }
 
-function hasWork(value: unknown, depth: number): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  if (typeof Object(value).then === 'function' || isObservable(value)) return true;
-  return depth < MAX_DEPTH && partsOf(value).some(([, part]) => hasWork(part, depth + 1));
-}
-
-/**
- * The entries of a list, map or plain object. An object with its own verdict yields none, because a promise in it may
- * be a long-running worker.
- */
-function partsOf(value: unknown): readonly (readonly [unknown, unknown])[] {
-  if (Array.isArray(value) || value instanceof Map) return [...value.entries()];
-  const { ok, status } = Object(value);
-  return isPlain(value) && ok !== true && typeof status !== 'string' ? Object.entries(Object(value)) : [];
-}
+/** A hook that only throws returns undefined when all is well. */
+const verdictOf = (results: readonly unknown[]): unknown =>
+  [...results.filter((each) => each !== true && each !== undefined), true][0];
 
 /** An `apply` hook may return a generator that it has made, but must not be one. @throws Error */
 export function refuseGeneratorFunction(hook: unknown, subject: string = 'it'): void {

@@ -6,8 +6,7 @@ import { warnOnce } from '../../options/option-warnings.js';
 import type { Candidate, Findings } from '../readers/reader.js';
 import type { ConfigState } from './config-feed.js';
 import { findingsOf } from './findings.js';
-import { healthProblem } from './health-verdict.js';
-import { appliedBy, refuseGeneratorFunction, valuesOf } from './hook-results.js';
+import { appliedBy, refuseGeneratorFunction, healthOf } from './hook-results.js';
 import { copyOfJson } from './json-copy.js';
 import type { LiveConfigParts } from './live-options.js';
 import { folderOf, objectOf } from './settings-object.js';
@@ -18,7 +17,6 @@ export const DEFAULT_HOOK_TIMEOUT_MS = 10_000;
 const WITHHELD = "(the message is withheld, because it may quote a secret; see the instance's log)";
 const RULES_ONLY = "(the validator's own message is withheld, because it may quote a secret)";
 /** Results and codes that consist of our own words, or the system's. */
-const PLAIN_RESULT = /^(false|null|no value|an error|ok: false|(the status )?[345]\d\d|the exit code \d{1,3})$/;
 const SYSTEM_CODE =
   /^E(CONN(REFUSED|RESET|ABORTED)|TIMEDOUT|NOTFOUND|HOSTUNREACH|PIPE|NOENT|ACCES|NOSPC|MFILE|ADDRINUSE)$/;
 
@@ -129,15 +127,15 @@ export class Hooks<Value extends object> {
   async checkHealth(): Promise<void> {
     const { health } = this.parts.options;
     if (health === undefined) return;
-    const result = healthProblem(
-      await this.#inTime(
-        'health',
-        this.#call('health', (limitMs) => valuesOf(health(), limitMs)),
-      ),
+    const result = await this.#inTime(
+      'health',
+      this.#call('health', (limitMs) => healthOf(health(), limitMs)),
     );
-    if (result === null) return;
-    if (PLAIN_RESULT.test(result)) throw new HookError(`health returned ${result}`);
-    throw this.#failure({ start: 'health returned ', text: result, shared: 'health did not return true' });
+    if (result === true) return;
+    if (result === false) throw new HookError('health returned false');
+    // The result may hold a secret, so the message quotes nothing of it.
+    const type = result === null ? 'null' : `a value of type ${typeof result}`;
+    throw new HookError(`health returned ${type}; return true or false, or throw`);
   }
 
   /** Describes an error in one line that fits the size limit of a report. */

@@ -1,4 +1,4 @@
-import { hasCode, InvalidArgumentError } from '../../errors/latchkey-error.js';
+import { hasCode } from '../../errors/latchkey-error.js';
 import { CoalescedTask } from '../coalesced-task.js';
 import type { ReaderReport } from './reader.js';
 import { Retries, type SessionParts } from './retries.js';
@@ -22,10 +22,6 @@ export class ReportSender {
   readonly #retries: Retries;
   /** What the cluster has, as text. Null after a request whose outcome is unknown. */
   #stored: string | null = NO_REPORT;
-  /**
-   * Whether the node is too old for reports. An upgrade restarts it, so the next connection is the time to try again.
-   */
-  #isNodeTooOld = false;
   #isStopped = false;
 
   constructor(private readonly parts: SenderParts) {
@@ -38,7 +34,6 @@ export class ReportSender {
   }
 
   connected(): void {
-    this.#isNodeTooOld = false;
     this.#retries.wake();
     void this.update();
   }
@@ -53,7 +48,7 @@ export class ReportSender {
       const report = this.parts.report();
       const text = JSON.stringify(report);
       if (text === this.#stored && report === null) return this.parts.ended();
-      if (text === this.#stored || this.#isNodeTooOld) return;
+      if (text === this.#stored) return;
       try {
         await this.#send(report);
         this.#stored = text;
@@ -61,10 +56,9 @@ export class ReportSender {
         this.parts.attempted(true);
       } catch (error) {
         if (hasCode(error, 'OUTCOME_UNKNOWN')) this.#stored = null;
-        this.#isNodeTooOld = error instanceof InvalidArgumentError && error.field === 'op';
         if (this.#isStopped) return;
         this.parts.attempted(false);
-        if (!this.#isNodeTooOld) await this.#retries.failed(error);
+        await this.#retries.failed(error);
       }
     }
   }

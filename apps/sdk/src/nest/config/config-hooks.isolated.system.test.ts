@@ -168,7 +168,7 @@ describe('hooks in Nest', () => {
     await closing;
   });
 
-  it('are waited for if they return an Observable or a result of Terminus', async () => {
+  it('are waited for if they return an Observable, and must give a boolean', async () => {
     const results: { apply?: unknown; health?: unknown } = {};
     class Checks {
       @ApplyConfig('app', 'limits') apply({ max }: Limits) {
@@ -188,9 +188,11 @@ describe('hooks in Nest', () => {
     };
     expect(await outcome({ apply: throwError(() => new Error('full')) })).toContain('apply failed: full');
     expect(await outcome({ health: of(false) })).toContain('health returned false');
-    expect(await outcome({ health: EMPTY })).toContain('health returned no value');
-    expect(await outcome({ health: { db: { status: 'down' } } })).toContain('health returned db: down');
-    expect(await outcome({ apply: EMPTY, health: of({ db: { status: 'up' } }) })).toBe('promoted');
+    expect(await outcome({ health: EMPTY })).toContain('completed without a value');
+    expect(await outcome({ health: { db: { status: 'up' } } })).toContain(
+      'health returned a value of type object; return true or false',
+    );
+    expect(await outcome({ apply: EMPTY, health: of(true) })).toBe('promoted');
   });
 
   it('are logged if a guard has another instance than the provider', async () => {

@@ -1,5 +1,4 @@
-import { healthProblem } from '../../config/live/health-verdict.js';
-import { appliedBy, refuseGeneratorFunction, valuesOf } from '../../config/live/hook-results.js';
+import { appliedBy, healthOf, refuseGeneratorFunction } from '../../config/live/hook-results.js';
 import { DEFAULT_HOOK_TIMEOUT_MS } from '../../config/live/hooks.js';
 import type { LiveOptions } from '../../config/live/live-options.js';
 
@@ -34,7 +33,7 @@ export class ProviderHooks {
   /** The hooks to pass to `live` in place of the original ones. */
   get options(): OwnHooks {
     const apply = (value: object): Promise<void> => this.#apply(value);
-    // `live` reads more kinds of results than its type offers.
+    // `live` refuses a result of another type, and names the type.
     const health = (): Promise<boolean> => this.#health() as Promise<boolean>;
     return this.own.report === false ? { apply } : { apply, health };
   }
@@ -66,13 +65,13 @@ export class ProviderHooks {
       if (this.host.areProvidersUp) await appliedBy(method(value), this.#limitMs);
   }
 
-  /** Gives the values of the first hook that is not healthy, which `live` then describes. */
+  /** Gives the result of the first hook that is not healthy, which `live` then describes. */
   async #health(): Promise<unknown> {
     // A canary must not vouch for a candidate that its methods have not been given.
     if (this.awaitsMethods) await this.#started;
     for (const ask of [this.own.health, ...this.#methods.ConfigHealth]) {
-      const values = await valuesOf(this.host.areProvidersUp ? ask?.() : undefined, this.#limitMs);
-      if (healthProblem(values) !== null) return values;
+      const result = await healthOf(this.host.areProvidersUp ? ask?.() : undefined, this.#limitMs);
+      if (result !== true) return result;
     }
     return true;
   }
