@@ -133,9 +133,8 @@ function partitionStatus(group: GroupRecords, name: string, reported: readonly T
   const { keys, stored } = group;
   const { lease: owner = null, fencingToken = null } = group.holders.get(keys.lockOf(name)) ?? {};
   const assignee = group.assignees.get(name) ?? null;
-  // Unlike a member's report, the record lasts through a hand-over. Members of 0.5.0 never clear it.
-  const isRecordKept = [owner ?? assignee, group.coordinator].some((id) => group.members.get(id ?? '')?.passesOn);
-  const failure = (isRecordKept ? jsonIn<FailureRecord>(stored.get(keys.failuresOf(name)))?.error : null) ?? null;
+  // Unlike a member's report, the record lasts through a hand-over.
+  const failure = jsonIn<FailureRecord>(stored.get(keys.failuresOf(name)))?.error ?? null;
   // A handler can stay stuck after its lock has gone to another member, whose state then counts.
   const trouble = reported.find(({ member }) => owner === null || member.id === owner);
   const placed = owner !== assignee ? 'moving' : owner === null ? 'unassigned' : 'running';

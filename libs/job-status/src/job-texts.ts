@@ -34,7 +34,7 @@ export const requesterText = ({ author, comment }: Requester): string => `by ${a
 export function warningsOf({ name, problems, lastRun }: JobStatus): readonly string[] {
   const messages = problems.map(({ message }) => message);
   if (lastRun?.outcome !== 'unrecorded') return messages;
-  const cause = `it ran on an SDK before 0.5, or its role or yours lacks the key ${new CronKeys(name).records}`;
+  const cause = `its role or yours lacks the key ${new CronKeys(name).records}`;
   return [...messages, `${name} shows only its last fire time: ${cause}`];
 }
 

@@ -101,10 +101,7 @@ function chooseMembers(
   if (!records.names.has(name))
     throw new ControlError('NOT_FOUND', `${group} has no partition ${JSON.stringify(name)}`);
   if (members.size === 0) throw refusal('no replica is a member');
-  const coordinator = members.get(records.coordinator ?? '');
-  if (coordinator === undefined) throw refusal('no member coordinates');
-  if (coordinator.passesOn !== true)
-    throw refusal(`the coordinator, member ${coordinator.id}, has an older SDK and could undo the move; upgrade it`);
+  if (!members.has(records.coordinator ?? '')) throw refusal('no member coordinates');
   const owner = records.holders.get(keys.lockOf(name))?.lease;
   const isStuck = (member: Member | undefined): boolean => listOf(member?.stuck).includes(name);
   if (isStuck(members.get(owner ?? '')))

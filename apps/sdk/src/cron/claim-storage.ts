@@ -7,7 +7,7 @@ import { timeOf } from './missed-runs.js';
 
 export const doNothing = (): Promise<void> => Promise.resolve();
 
-/** Stores only the last fire time that was started. That is enough to run a job, and is all that a role from before 0.5 may do. */
+/** Stores only the last fire time that was started. That is enough to run a job, and is all that a role without the job's records may do. */
 export class ClaimStorage implements JobStorage {
   readonly keys: CronKeys;
   readonly checkAccess: JobStorage['checkAccess'] = doNothing;

@@ -120,7 +120,7 @@ function latestDueMs({ known, claimMs }: JobView, { schedule }: Job, nowMs: numb
 function isOrphaned(view: JobView, { nowMs, service }: Moment): boolean {
   const { run, claimMs, known, schedules } = view;
   if (run?.fireTimeMs !== claimMs || run.catchUp === false || isFinished(run)) return false;
-  // With 0.5, which had no checkpoints, two services could use one name for different functions on different schedules.
+  // Without checkpoints, two services may use one name for different functions on different schedules.
   if (run.instance?.name !== service && !view.records.has(view.keys.checkpoints + claimMs)) return false;
   const own = known.filter((each) => wasDue({ ...each, untilMs: null }, claimMs));
   const hasOwner = own.some((each) => hasSchedule(schedules, each));

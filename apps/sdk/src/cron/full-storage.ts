@@ -47,7 +47,7 @@ export class FullStorage implements JobStorage {
     });
   }
 
-  /** Stops using the records after a refusal. A role from before 0.5 has only the claim and the lock. */
+  /** Stops using the records after a refusal. A role may have only the claim and the lock. */
   stopRecording(refusal: LatchkeyError): void {
     const { name } = this.job;
     this.mayRecord = false;

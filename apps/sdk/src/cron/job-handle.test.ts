@@ -163,18 +163,6 @@ describe('a requested run', () => {
     expect(fleet.last.checkpoint).toBe(2);
   });
 
-  it('has an unknown outcome once a replica of 0.5 has taken it over', async () => {
-    const { client } = await fleet.add();
-    await night(1);
-    const result = fleet.controls.run().catch(String);
-    await fleet.pass();
-    await client.close();
-    const record = { fireTimeMs: at('01T03:00').getTime(), outcome: 'succeeded', attempt: 2, fencingToken: 999 };
-    await fleet.operator.kv.put('latchkey-jobs/billing/run', JSON.stringify(record));
-    await fleet.pass();
-    expect(await result).toMatch(/^OutcomeUnknownError: .*older than 0.6 has taken over/);
-  });
-
   it('of a time that is not on the schedule makes up for no other', async () => {
     await fleet.add();
     await night(1, 'no paper');

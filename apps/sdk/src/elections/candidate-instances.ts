@@ -34,7 +34,7 @@ export class CandidateInstances {
       );
       this.#known = new Map([...holders, ...queue].map(({ lease, instance = null }) => [lease, instance]));
     } catch {
-      // The leader is reported all the same. A node of 0.1 also gets here: it does not know `consistency`.
+      // The leader is reported all the same.
     }
   }
 }

@@ -1,22 +1,20 @@
 import type { InstanceInfo } from '@latchkey/contracts';
-import { hasCode } from '../errors/latchkey-error.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
 
-const FIRST_CLUSTER_VERSION = 6;
 const MIN_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 16_000;
 const NO_DEADLINE = { deadlineMs: Number.POSITIVE_INFINITY };
 
 /**
- * Tells the cluster which process is behind each session. No call waits for it or fails with it. A cluster that is too old or
+ * Tells the cluster which process is behind each session. No call waits for it or fails with it. A cluster that is
  * over its quota refuses it, and is asked again until it accepts.
  */
 export class InstanceRegistrar {
   #session: string | null = null;
   /** The lease of the last attempt. It is cleared when a retry is due. */
   #attempted: string | null = null;
-  #refusal: 'tooOld' | 'other' | null = null;
+  #wasRefused = false;
   #retry: Timer | null = null;
   #retryMs = MIN_RETRY_MS;
   #isClosed = false;
@@ -32,7 +30,7 @@ export class InstanceRegistrar {
    * entry and round trip.
    */
   granting(lease: string): void {
-    if (this.#refusal === null) void this.#register(lease);
+    if (!this.#wasRefused) void this.#register(lease);
   }
 
   sessionChanged(lease: string | null): void {
@@ -40,7 +38,7 @@ export class InstanceRegistrar {
     if (lease !== null && lease !== this.#attempted) void this.#register(lease);
   }
 
-  /** Retries at once on a new connection, because an upgrade restarts the node. */
+  /** Retries at once on a new connection. */
   connected(): void {
     if (this.#retry === null) return;
     this.#retryMs = MIN_RETRY_MS;
@@ -56,21 +54,13 @@ export class InstanceRegistrar {
   async #register(lease: string): Promise<void> {
     this.#attempted = lease;
     try {
-      // The node handles `status` by itself, but asks the leader before it refuses a registration.
-      if (this.#refusal === 'tooOld' && !(await this.#isUpgraded())) return this.#retryLater();
       await this.requests.call({ op: 'instanceRegister', lease, instance: this.instance }, NO_DEADLINE);
-      this.#refusal = null;
+      this.#wasRefused = false;
       this.#retryMs = MIN_RETRY_MS;
-    } catch (error) {
-      // A node before 0.3 does not know the operation.
-      this.#refusal = hasCode(error, 'INVALID_ARGUMENT', 'UPGRADE_REQUIRED') ? 'tooOld' : 'other';
+    } catch {
+      this.#wasRefused = true;
       if (lease === this.#attempted) this.#retryLater();
     }
-  }
-
-  async #isUpgraded(): Promise<boolean> {
-    const { clusterVersion = 0 } = await this.requests.call({ op: 'status' }, NO_DEADLINE);
-    return clusterVersion >= FIRST_CLUSTER_VERSION;
   }
 
   #retryLater(): void {

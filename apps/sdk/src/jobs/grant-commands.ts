@@ -22,7 +22,6 @@ export const withoutGrantCommands = (error: Error): string => PLAIN_MESSAGES.get
 export function addGrantCommands(error: LatchkeyError, grants: readonly NeededGrant[]): void {
   const { identity, roles } = error.details;
   if (grants.length === 0 || typeof identity !== 'string') return;
-  // Nodes before 0.5 name no roles.
   const role = Array.isArray(roles) && !roles.includes(identity) ? String(roles[0] ?? identity) : identity;
   const commands = new Set(grants.map((grant) => grantCommand(role, grant)));
   const { message, stack = '' } = error;

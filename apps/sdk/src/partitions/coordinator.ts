@@ -21,7 +21,6 @@ import { followRange, Wakeup } from './follow-range.js';
 import type { GroupScope } from './group-scope.js';
 import { failuresIn, namesIn, viewOf, type GroupView } from './group-view.js';
 import { NameSource, type NamesHealth } from './name-source.js';
-import { OlderMembers } from './older-members.js';
 import { PendingMoves } from './pending-moves.js';
 
 /** How long a group without owners waits for the replicas that start together. */
@@ -61,7 +60,6 @@ export async function coordinate(scope: GroupScope, signal: AbortSignal): Promis
 class Coordinator {
   readonly #wakeup = new Wakeup();
   readonly #names: NameSource;
-  readonly #older = new OlderMembers();
   readonly #pending = new PendingMoves();
   #alarm: AbortController | null = null;
   #hasUnassigned = false;
@@ -101,7 +99,7 @@ class Coordinator {
       // The successor may succeed, so it responds to a `refresh()` that is waiting.
       const outcome = resigns && this.#names.hasJustFailed ? null : this.#names.outcome;
       await this.#write(this.#changes(view, { isGathering, outcome, moves, pending }), records);
-      this.#wakeAt(Math.min(this.#older.dueAtMs, this.#pending.dueAtMs), signal);
+      this.#wakeAt(this.#pending.dueAtMs, signal);
       if (resigns) term.abort();
     });
   }
@@ -117,8 +115,8 @@ class Coordinator {
   }
 
   #changes(view: GroupView, { isGathering, outcome, moves, pending }: Step): readonly WireOperation[] {
-    const { core, keys } = this.scope;
-    const { stored, previous } = view;
+    const { keys } = this.scope;
+    const { stored, members, previous } = view;
     const storedNames = jsonOf<{ names?: readonly string[] }>(stored.get(keys.names))?.names;
     const set: PartitionSet = this.#names.set ?? { names: storedNames ?? [...previous.values()].flat() };
     const names = partitionNames(set);
@@ -127,7 +125,6 @@ class Coordinator {
     // Before the assignments, so that a new owner finds its delay.
     for (const [name, record] of crashes) if (record !== null) wanted.set(keys.crashesOf(name), record);
     const failures = failuresIn(keys, view, names);
-    const members = this.#older.review(view, failures, core.platform.clock.nowMs());
     for (const [name, record] of failures) wanted.set(keys.failuresOf(name), record);
     for (const [name, record] of moves) wanted.set(keys.moveOf(name), record);
     const history = { failures, pending, ...this.#placesOf(view, crashes, moves.keys()) };

@@ -3,7 +3,7 @@ import { jsonOf } from '../jobs/records.js';
 import type { Assignee, Assignment } from './assignment.js';
 import { failureIn } from './failure-streak.js';
 
-export type ListedMember = Assignee & { readonly joinRevision: number; readonly report: Partial<MemberRecord> };
+type ListedMember = Assignee & { readonly joinRevision: number };
 
 /** A group's keys at one revision. */
 export type GroupView = {
@@ -23,7 +23,7 @@ export function viewOf(keys: PartitionKeys, records: readonly WireRecord[]): Gro
       const report = jsonOf<Partial<MemberRecord>>(record) ?? {};
       const { settled = false, leaving = false, stuck = [], probation } = report;
       const [max, limit] = [leaving ? 0 : (report.max ?? Infinity), probation?.limit];
-      return { id: String(record.lease), settled, stuck, max, limit, joinRevision: record.createRevision, report };
+      return { id: String(record.lease), settled, stuck, max, limit, joinRevision: record.createRevision };
     });
   return { stored, members, previous: new Map(members.map(({ id }) => [id, namesIn(stored.get(keys.assigned + id))])) };
 }

@@ -5,9 +5,8 @@ import { PARTITION_MEMBER } from '../diagnostics/channels.js';
 import type { PartitionMemberEvent, PartitionState } from '../diagnostics/events.js';
 import { LockNotHeldError } from '../errors/latchkey-error.js';
 import { checkJobAccess } from '../jobs/access.js';
-import { logError, maskOf } from '../jobs/failures.js';
 import type { JobLog } from '../jobs/job-logger.js';
-import { isOutage, type Problems } from '../jobs/problems.js';
+import type { Problems } from '../jobs/problems.js';
 import { jsonOf, putJson } from '../jobs/records.js';
 import { withdraw, withSession } from '../jobs/session-scope.js';
 import { childController, whenAborted } from '../waiting/races.js';
@@ -20,7 +19,6 @@ import { coordinate } from './coordinator.js';
 import { admit } from './count-guard.js';
 import { followRange, Wakeup } from './follow-range.js';
 import { namesIn } from './group-view.js';
-import { standInForOlderCoordinator } from './older-coordinator.js';
 import type { PartitionHandler } from './partition-context.js';
 import { invalid, type PartitionSettings } from './partition-options.js';
 import { PartitionRunner, type RunnerScope } from './partition-runner.js';
@@ -71,7 +69,6 @@ export class Member {
   #settledLease: KeptLease | null = null;
   #refusal: string | null = null;
   #isReportDue = false;
-  #isStandInDue = false;
   #uncaughtAtMs = -Infinity;
   #isHandingOver = false;
   #left: Promise<void> | null = null;
@@ -102,7 +99,6 @@ export class Member {
       troubleChanged,
       beginProbation: (cause) => this.#probation.begin(cause, this.#life?.signal ?? core.closing),
       isOnProbation: () => this.#probation.record !== null,
-      passedOn: () => void this.#standInSoon(),
     };
   }
 
@@ -241,7 +237,7 @@ export class Member {
     const probation = this.#probation.record;
     return {
       instance: core.instance,
-      // A coordinator of 0.5.0 knows no probation, but does not balance towards an unsettled member.
+      // The coordinator does not balance towards an unsettled member.
       settled: (settings.settleMs === 0 || this.#settledLease === lease) && probation?.limit !== 0,
       leaving: this.#isHandingOver,
       max: settings.max,
@@ -259,20 +255,6 @@ export class Member {
 
   #in(state: PartitionState): readonly PartitionRunner[] {
     return [...this.runners.values()].filter((runner) => runner.state === state);
-  }
-
-  async #standInSoon(): Promise<void> {
-    const { core, log } = this.#scope;
-    const signal = this.#life?.signal ?? core.closing;
-    if (this.#isStandInDue) return;
-    this.#isStandInDue = true;
-    await core.sleeps.sleep(REPORT_DELAY_MS, signal);
-    this.#isStandInDue = false;
-    if (signal.aborted || this.#lease === null) return;
-    await standInForOlderCoordinator(this.#scope, this.#lease.id).catch((cause: unknown) => {
-      if (!signal.aborted && !isOutage(cause))
-        logError(log, `${this.label} could not pass on its failing partitions`, cause, maskOf(core));
-    });
   }
 
   async #reportSoon(): Promise<void> {

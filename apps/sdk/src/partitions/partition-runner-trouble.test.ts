@@ -22,9 +22,9 @@ describe('a handler that throws', () => {
     expect(world.stored.get(FAILURES)).toMatchObject({ failures: 3, failedOn: ['me'] });
     await world.pass(4_000);
     await world.fail(5_999);
-    expect(world.passedOn).toHaveBeenCalledOnce();
+    expect(world.stored.get(FAILURES)).toMatchObject({ failures: 3 });
     await world.pass(1);
-    expect(world.passedOn).toHaveBeenCalledTimes(2);
+    expect(world.stored.get(FAILURES)).toMatchObject({ failures: 4 });
     await world.pass(2_000);
     expect(timeline(world).join(' ')).toBe('0,1 1000,1 3000,1 7000,2 15000,3');
     expect([new Set(world.reported), world.beginProbation.mock.calls.length]).toEqual([new Set(['failing']), 1]);
@@ -36,7 +36,7 @@ describe('a handler that throws', () => {
     await world.pass(LONG_CALL_MS + 1);
     world.last.reject(new Error('no database'));
     await world.clock.settle();
-    expect(world.passedOn).toHaveBeenCalledOnce();
+    expect(world.stored.get(FAILURES)).toMatchObject({ failedOn: ['other', 'me'] });
   });
 
   it.each([
@@ -54,7 +54,7 @@ describe('a handler that throws', () => {
     const world = await new RunnerWorld(failures(2)).start();
     world.write.mockRejectedValue(refused('QUOTA_EXCEEDED'));
     await world.fail(4_000);
-    expect([timeline(world).join(' '), world.passedOn.mock.calls]).toEqual(['0,1 4000,1', []]);
+    expect(timeline(world).join(' ')).toBe('0,1 4000,1');
   });
 
   it.each([0, 3])('after %i failures is neither offered nor read again once it is given up', async (count) => {

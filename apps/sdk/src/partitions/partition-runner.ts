@@ -46,8 +46,6 @@ export type RunnerScope = GroupScope & {
   readonly failureRecords: CheckpointWriter;
   readonly beginProbation: (cause: FailureRecord) => Promise<unknown>;
   readonly isOnProbation: () => boolean;
-  /** A failure record has been stored, to have another member try the partition. */
-  readonly passedOn: () => void;
   /** A partition has become failing, stuck or delayed, or has ceased to be. */
   readonly troubleChanged: () => void;
 };
@@ -159,7 +157,7 @@ export class PartitionRunner {
 
   /** Asks for another member to make the next call. Returns whether that was stored. */
   async #passOn({ entry, signal }: Hold, backoffMs: number): Promise<boolean> {
-    const { core, keys, failureRecords, crashRecords, beginProbation, passedOn } = this.scope;
+    const { core, keys, failureRecords, crashRecords, beginProbation } = this.scope;
     if (this.streak.failures === PASS_ON_AFTER_FAILURES) await beginProbation(this.streak);
     else if (backoffMs > PASS_ON_LEAD_MS) await core.sleeps.sleep(backoffMs - PASS_ON_LEAD_MS, signal);
     if (signal.aborted) return false;
@@ -173,7 +171,6 @@ export class PartitionRunner {
       // A cluster that refuses writes, as at its quota, would not grant the lock again. The partition stays `failing` here.
       return false;
     }
-    passedOn();
     return true;
   }
 

@@ -5,7 +5,7 @@ import { LONG_CALL_MS, SLOWEST_FAILURE_MS } from './failure-streak.js';
 import type { PartitionRunner } from './partition-runner.js';
 
 const FIRST_WAIT_MS = 60_000;
-export const MAX_PROBATION_WAIT_MS = 300_000;
+const MAX_PROBATION_WAIT_MS = 300_000;
 const MAX_REPORT_WAIT_MS = 2_000;
 const CHECK_EVERY_MS = 5_000;
 /** A call that neither saves nor returns must outlast the failed ones by this factor, because time-outs vary. */

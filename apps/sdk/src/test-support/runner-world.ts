@@ -34,7 +34,6 @@ export class RunnerWorld {
   readonly log = { warn: vi.fn<(line: string) => void>(), error: vi.fn<(line: string) => void>() };
   readonly refusals = vi.fn<(error: unknown) => void>();
   readonly ended = vi.fn<() => void>();
-  readonly passedOn = vi.fn<() => void>();
   readonly beginProbation = vi.fn<() => Promise<unknown>>(async () => undefined);
   readonly read = vi.fn((key: string): unknown => this.stored.get(key));
   readonly write = vi.fn(async (_: HeldEntry, key: string, value: unknown) => void this.stored.set(key, value));
@@ -58,7 +57,7 @@ export class RunnerWorld {
     };
     const writer = { save: this.write };
     const scope = {
-      ...{ core, keys: KEYS, log: this.log, passedOn: this.passedOn, beginProbation: this.beginProbation },
+      ...{ core, keys: KEYS, log: this.log, beginProbation: this.beginProbation },
       ...{ checkpoints: writer, crashRecords: writer, failureRecords: writer, isOnProbation: () => false },
       settings: { workingAfterMs: null, ...settings },
       retrier: new Retrier(sleeps, this.refusals),

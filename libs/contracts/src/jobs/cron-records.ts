@@ -25,7 +25,7 @@ export const isSameSchedule = (one: CronSchedule, other: CronSchedule): boolean 
 export type CronReplicaRecord = {
   readonly schedules: readonly CronSchedule[];
   readonly instance: InstanceInfo | null;
-  /** Whether it follows the keys `pause` and `request`. This and `catchUp` are absent before 0.6. */
+  /** Always true. Without it, the tools of 1.0.0 take the replica for one that ignores `pause` and `request`. */
   readonly obeysControls?: boolean;
   readonly catchUp?: boolean;
   /** It has `catchUp: 'all'`. */

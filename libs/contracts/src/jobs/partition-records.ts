@@ -22,7 +22,7 @@ export type MemberRecord = {
   readonly errors: readonly { readonly name: string; readonly message: string }[];
   /** Why the cluster refuses this member's requests. */
   readonly refusal: string | null;
-  /** Whether it knows `FailureRecord` and `MoveRecord`, as an owner and as the coordinator. Absent in 0.5.0. */
+  /** Always true. Without it, members of 1.0.0 take this one for one that knows no `FailureRecord` or `MoveRecord`. */
   readonly passesOn?: boolean;
   readonly probation?: ProbationRecord | null;
 };

@@ -17,7 +17,7 @@ const MAX_TRIES = 10;
 export type JobControlResult = {
   /** False if the job was in that state already. */
   readonly changed: boolean;
-  /** False if the pause is stored, but the job still runs on replicas that do not know pauses. */
+  /** False if the pause is stored, but the job still runs on replicas whose role cannot read it. */
   readonly isObeyed: boolean;
   /** What the caller may not expect, such as a run that goes on. */
   readonly warnings: readonly string[];

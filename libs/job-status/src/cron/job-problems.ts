@@ -103,11 +103,9 @@ function problemOfRun({ name, lastRun }: JobFacts, run: JobRun): JobProblem {
 
 /** The replicas that obey neither a pause nor a request, or null if none is known. */
 export function whoIgnoresControls({ replicas, claimMs, run, keys }: JobView): string | null {
-  const older = replicas.filter(({ obeysControls }) => obeysControls !== true);
-  if (older.length > 0) return `replicas whose SDK is older than 0.6 (${namesOf(older)})`;
   // Such replicas do not announce themselves, so only the last run tells of them.
   if (replicas.length > 0 || claimMs <= (run?.fireTimeMs ?? -Infinity)) return null;
-  return `any replica whose SDK is older than 0.5, or whose role lacks the key ${keys.records}`;
+  return `any replica whose role lacks the key ${keys.records}`;
 }
 
 /** Different time zones count at once, because each of them runs the same night again. */

@@ -104,7 +104,7 @@ function whyNeedless({ view, runs, running }: Ledger, { fireTimeMs, atMs }: Cron
 function whyNoReplicaCan(ledger: Ledger, nowMs: number): string | null {
   const { view } = ledger;
   if (isStuck(ledger, nowMs)) return `a stuck run holds its lock; restart that instance, or unlock ${view.keys.claim}`;
-  if (view.replicas.some(({ obeysControls }) => obeysControls)) return null;
+  if (view.replicas.length > 0) return null;
   const ignoring = whoIgnoresControls(view);
   return ignoring === null
     ? 'no replica schedules it'
@@ -144,12 +144,6 @@ async function follow(store: ControlStore, pending: Pending, { signal, onProgres
     const ended = ledger.runs.findLast(({ request }) => request?.id === id);
     if (ended !== undefined && pending.isLeaving?.()) return ended;
     if (own !== undefined || isWaiting) continue;
-    const older = view.run?.catchUp === undefined ? view.run : null;
-    if (older && older.fencingToken > (ended?.fencingToken ?? id) && (!ended || ended.fireTimeMs === older.fireTimeMs))
-      throw new ControlError(
-        'OUTCOME_UNKNOWN',
-        `a replica whose SDK is older than 0.6 has taken over ${name}; check its state before you run it again`,
-      );
     if (ended === undefined)
       throw new ControlError('OUTCOME_UNKNOWN', `the request is gone, and the history of ${name} has no run for it`);
     if (isHopeless || !willResume(view, id)) return ended;

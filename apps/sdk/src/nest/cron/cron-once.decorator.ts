@@ -17,7 +17,7 @@ export type CronOnceOptions = {
   readonly timeoutMs?: number | undefined;
   /** Calls a run that throws again, for the same fire time and with its checkpoint, on any replica. Default: no retry. */
   readonly retry?: CronRetry | undefined;
-  /** Makes a frequent job write far less for each run. Tools older than 0.7 then omit up to 20 recent successes. Default false. */
+  /** Makes a frequent job write far less for each run. Default false. */
   readonly compactHistory?: boolean | undefined;
   /** Does not schedule the job in this process. A function is called when the application starts. Default false. */
   readonly disabled?: boolean | (() => boolean) | undefined;
