@@ -145,14 +145,6 @@ export const SDK_MUTANTS = [
     tests: SESSIONS,
   },
   {
-    id: 'sdk-abandoned-lease-skips-delay',
-    breaks: 'a lock delay is skipped after an outage',
-    file: 'apps/sdk/src/session/abandoned-leases.ts',
-    find: 'holder?.lockDelayMs ?? 0',
-    replace: '0',
-    tests: SESSIONS,
-  },
-  {
     id: 'sdk-late-grant-relied-on',
     breaks: 'a caller gets a lock whose session has expired',
     file: 'apps/sdk/src/locks/queue-client.ts',

@@ -10,12 +10,11 @@ import type { HoldAttempts } from './timed/hold-attempts.js';
 
 /** The trace context of a call, and what the cluster says about the holders that it waited for. */
 export type EntryTrace = {
-  traceparent: string | undefined;
+  readonly traceparent: string;
   /** A request is sent. `granted` or `failed` follows, also if the caller has given up by then. */
   readonly asked: () => void;
   readonly granted: (waitedFor: readonly WireBlocker[] | undefined) => void;
-  /** Returns true if the node refused the trace context, which is then unset so that the request can be repeated. */
-  readonly failed: (error: unknown) => boolean;
+  readonly failed: (error: unknown) => void;
 };
 
 export type EntryRequest = {

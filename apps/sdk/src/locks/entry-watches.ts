@@ -21,7 +21,7 @@ export type EntryWatchesParts = {
 };
 
 /**
- * The fallback for a node that does not push evictions. Notices that an entry was removed while its lease is alive: by
+ * The fallback for a node that has refused to push evictions. Notices that an entry was removed while its lease is alive: by
  * a forced release, or because its key was deleted or overwritten. Thousands of locks come and go each second, so an
  * entry is checked and watched only once it has been held for a while.
  */

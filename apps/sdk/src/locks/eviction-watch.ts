@@ -10,7 +10,7 @@ const MAX_REMEMBERED_EVICTIONS = 10_000;
 type EvictionWatchParts = {
   readonly requests: RequestPort;
   readonly held: Iterable<HeldEntry>;
-  /** The node does not push evictions, as in Latchkey 0.1. */
+  /** The node has refused the watch. */
   readonly refused: () => void;
 };
 

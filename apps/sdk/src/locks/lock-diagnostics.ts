@@ -11,8 +11,6 @@ import { namesOf, type EntryRequest, type EntryTrace } from './entry-request.js'
 import { HeldEntry } from './held-entry.js';
 import type { HoldState } from './timed/hold-state.js';
 
-/** How long no trace context is sent after a node before 0.3 has refused one. */
-const REFUSAL_MS = 60_000;
 /** How long the end of a failed wait is held back for a node to name the holders. The caller does not wait for it. */
 const LATE_BLOCKERS_MS = 1_000;
 const NONE: readonly Blocker[] = [];
@@ -55,7 +53,6 @@ export class LockDiagnostics {
   readonly #locals = new Map<string, LocalLock>();
   /** The waits whose end has not been published. */
   readonly #open = new Set<Call>();
-  #refusedUntilMs = Number.NEGATIVE_INFINITY;
   #serial = 0;
 
   constructor(private readonly parts: Parts) {}
@@ -117,27 +114,20 @@ export class LockDiagnostics {
   }
 
   #traceOf(call: Call): EntryTrace | undefined {
-    const { clock } = this.parts;
     const traceparent = checkedTraceparent(call.wait);
-    if (traceparent === null || clock.nowMs() < this.#refusedUntilMs) return undefined;
+    if (traceparent === null) return undefined;
     const responded = (waitedFor: unknown): void => {
       call.phase = 'responded';
       if (Array.isArray(waitedFor)) call.seen.push(...this.#reported(waitedFor, call.local));
       call.onResponse?.();
     };
-    const trace: EntryTrace = {
+    return {
       traceparent,
       asked: () => void (call.phase = 'sent'),
       granted: responded,
-      failed: (error) => {
-        responded(hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'CANCELLED') ? error.details['waitedFor'] : null);
-        if (!hasCode(error, 'INVALID_ARGUMENT') || error.details['field'] !== 'traceparent') return false;
-        this.#refusedUntilMs = clock.nowMs() + REFUSAL_MS;
-        trace.traceparent = undefined;
-        return true;
-      },
+      failed: (error) =>
+        responded(hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT', 'CANCELLED') ? error.details['waitedFor'] : null),
     };
-    return trace;
   }
 
   #reported(waitedFor: readonly WireBlocker[], local: LocalLock | null): readonly SeenBlocker[] {

@@ -11,7 +11,7 @@ type OwnLeases = { readonly ownLease: string | undefined; readonly abandoned: { 
 export function lockHeldError(request: EntryRequest, { code, details }: Refusal, own: OwnLeases): LockHeldError {
   const names = namesOf(request).map((name) => JSON.stringify(name));
   const subject = `${request.space === 'locks' ? 'lock' : 'election'} ${names.join(' or ')}`;
-  // The wire contract of both codes. Nodes before 0.3 name no holder after a wait.
+  // The wire contract of both codes.
   const holder: Partial<WireQueueEntry> | null = details['holder'] ?? null;
   const held = `is held by ${describeHolder(holder, own)}`;
   const isAfterWait = code === 'LOCK_WAIT_TIMEOUT';

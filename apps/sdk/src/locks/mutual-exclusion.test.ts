@@ -35,7 +35,7 @@ describe('the belief in a lease', () => {
     const { core } = await world.connect();
     const first = core.session;
     const granted = vi.fn<() => void>().mockImplementationOnce(() => world.clock.freeze(SESSION_TTL_MS));
-    const trace = { traceparent: undefined, asked() {}, granted, failed: () => false };
+    const trace = { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01`, asked() {}, granted, failed() {} };
     const acquiring = core.queues.acquire({ space: 'locks', name: 'l', trace });
     await world.clock.advance(A_MOMENT_MS);
     const entry = await world.finish(acquiring, 2 * SESSION_TTL_MS);

@@ -28,7 +28,7 @@ export async function acquireNested(
   const deadlineMs = queues.deadlineMs(request.waitMs);
   if (request.kind === undefined && !queues.isEntryInUse(request)) {
     try {
-      // A free lock closes no cycle, and is acquired the same way on every cluster version.
+      // A free lock closes no cycle, and needs no queue entry of its own.
       return await queues.acquire({ ...request, waitMs: 0, deadlineMs: Math.min(deadlineMs, queues.deadlineMs(0)) });
     } catch (error) {
       const mayRecover = hasCode(error, 'UNAVAILABLE', 'OVERLOADED') && queues.nowMs() < untilMs;
@@ -40,8 +40,6 @@ export async function acquireNested(
   try {
     return await wait(leftMs(), heldTokens(request, chain));
   } catch (error) {
-    if (request.kind === undefined && hasCode(error, 'UPGRADE_REQUIRED'))
-      return queues.acquire({ ...request, waitMs: leftMs(), deadlineMs });
     if (deadlockTimeoutMs === 0 || !hasCode(error, 'DEADLOCK')) throw error;
   }
   try {

@@ -4,7 +4,6 @@ import { ClientClosedError, SessionLostError } from '../errors/latchkey-error.js
 import { REQUEST_TIMEOUT_MS, track } from '../test-support/client-world.js';
 import { refused } from '../test-support/lease-world.js';
 import { QueueWorld } from '../test-support/queue-world.js';
-import type { EntryTrace } from './entry-request.js';
 import { WATCH_ROUND_MS } from './entry-watches.js';
 import { HoldAttempts } from './timed/hold-attempts.js';
 
@@ -75,14 +74,10 @@ describe('a grant', () => {
     [{ ...KIND, lockDelayMs: 5 }, true],
   ])('of the kind %j has a delay that neither a lost session nor a late release skips: %s', async (kind, hasDelay) => {
     const world = new QueueWorld();
-    (await world.newSession()).mayHaveLockDelay = false;
     const entry = await world.hold({ kind });
     world.session.lose('a stall');
     await entry.release();
-    expect([world.session.mayHaveLockDelay, world.releaseAbandoned.mock.calls.length]).toEqual([
-      hasDelay,
-      hasDelay ? 0 : 1,
-    ]);
+    expect(world.releaseAbandoned).toHaveBeenCalledTimes(hasDelay ? 0 : 1);
   });
 });
 
@@ -172,29 +167,6 @@ describe('a refused acquire', () => {
       expect(outcome.state).toBe(state);
     }
   });
-
-  it.each([
-    ['0.1.0', { code: 'UPGRADE_REQUIRED', cause: { code: 'INVALID_ARGUMENT' } }],
-    ['0.2.0', { code: 'INVALID_ARGUMENT' }],
-  ])('of another kind says whether a node of %s is too old', async (version, expected) => {
-    const world = new QueueWorld();
-    const outcome = await world.ask({ kind: KIND });
-    await world.requests.respond('acquire', refused('INVALID_ARGUMENT'));
-    await world.requests.respond('status', { version });
-    expect(outcome.value).toMatchObject(expected);
-  });
-
-  it.each([
-    [false, 'acquire'],
-    [true, 'release'],
-  ])('whose trace context was refused, if given up: %s, is followed by a(n) %s', async (isGivenUp, op) => {
-    const [world, abort] = [new QueueWorld(), new AbortController()];
-    const trace: EntryTrace = { traceparent: 't', asked: vi.fn(), granted: vi.fn(), failed: () => true };
-    await world.ask({ trace, signal: abort.signal });
-    if (isGivenUp) abort.abort();
-    await world.requests.respond('acquire', refused('INVALID_ARGUMENT'));
-    expect(world.requests.open).toEqual([op]);
-  });
 });
 
 describe('a caller that gives up', () => {
@@ -215,7 +187,7 @@ describe('a caller that gives up', () => {
 
   it('while its request is made cancels that too', async () => {
     const [world, abort] = [new QueueWorld(), new AbortController()];
-    const trace: EntryTrace = { traceparent: 't', asked: () => abort.abort(), granted: vi.fn(), failed: () => false };
+    const trace = { traceparent: 't', asked: () => abort.abort(), granted: vi.fn(), failed: vi.fn() };
     await world.ask({ trace, signal: abort.signal });
     expect(world.requests.last('acquire').isCancelled).toBe(true);
   });

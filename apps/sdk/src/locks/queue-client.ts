@@ -1,7 +1,7 @@
 import { MAX_WAIT_MS, type ClientRequest, type InstanceInfo, type WireQueueEntry } from '@latchkey/contracts';
 import type { Sleeps } from '../waiting/sleeps.js';
 import { DenseSet } from '../work/dense-set.js';
-import { ClientClosedError, LatchkeyError, UnavailableError, hasCode } from '../errors/latchkey-error.js';
+import { ClientClosedError, UnavailableError, hasCode } from '../errors/latchkey-error.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { AbandonedLeases } from '../session/abandoned-leases.js';
@@ -19,7 +19,7 @@ import { acquireRequest, releaseRequest, type EntryTarget, type EntryRequest } f
 import { EvictionWatch } from './eviction-watch.js';
 import { LockDiagnostics } from './lock-diagnostics.js';
 import { lockHeldError } from './lock-held.js';
-import { CLEAN_REFUSALS, isFromOldNode, isGoneAnyway, UnsettledEntry } from './queue-failures.js';
+import { CLEAN_REFUSALS, isGoneAnyway, UnsettledEntry } from './queue-failures.js';
 import { warnOfSelfWait } from './self-wait-warning.js';
 import { nextSession } from './next-session.js';
 
@@ -250,11 +250,7 @@ export class QueueClient {
       return this.#hold(request, lease, { fencingToken, guard });
     } catch (error) {
       if (attempts?.failed(error) === 'retry') return 'startHold';
-      if (request.trace?.failed(error) === true) {
-        // An earlier attempt may have reached a newer node.
-        if (wait.givenUp !== null) throw new UnsettledEntry(lease, wait.givenUp.reason);
-        return 'askAgain';
-      }
+      request.trace?.failed(error);
       if (hasCode(error, 'SESSION_LOST', 'LEASE_NOT_FOUND')) {
         // The renewals may not have noticed yet. Without this, the next attempt would use the same lease.
         lease.lose('lease not found or expired');
@@ -265,12 +261,6 @@ export class QueueClient {
       if (hasCode(error, 'LOCK_WAIT_TIMEOUT') && (request.waitMs ?? 0) > MAX_WAIT_MS) {
         if (this.parts.clock.nowMs() < waitUntilMs) return 'askAgain';
       }
-      if (request.kind !== undefined && (await isFromOldNode(this.parts.requests, error)))
-        throw new LatchkeyError(
-          'UPGRADE_REQUIRED',
-          `${request.name}: this kind of lock needs Latchkey 0.2 on every node`,
-          { cause: error },
-        );
       if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT'))
         throw lockHeldError(request, error, { ...this.parts, ownLease: lease.id });
       if (hasCode(error, ...CLEAN_REFUSALS)) throw error;
@@ -309,7 +299,6 @@ export class QueueClient {
       },
       releasedAfterLoss: this.#releaseLost,
     });
-    if (request.kind?.lockDelayMs !== undefined) lease.mayHaveLockDelay = true;
     grant.guard.state = 'held';
     if (grant.guard !== NO_GUARD) grant.guard.holder = entry;
     this.#endWithLease(lease);
@@ -372,7 +361,7 @@ export class QueueClient {
       });
     } catch (error) {
       if (isGoneAnyway(error) || !lease.isLive) return;
-      // A node that does not understand the release did not understand the acquire either.
+      // A node that refuses the release as invalid has refused the acquire too.
       if (hasCode(error, 'UPGRADE_REQUIRED', 'INVALID_ARGUMENT') && target.kind !== undefined) return;
       // A refusal of this kind would come again. Only the end of the session is sure to remove the entry.
       lease.lose(`${name} could not be released: ${String(error)}`);

@@ -1,7 +1,5 @@
 // What the failure of an acquire or a release says about the queue entry.
 import { hasCode } from '../errors/latchkey-error.js';
-import { runsReleaseBefore } from '../requests/node-version.js';
-import type { RequestPort } from '../requests/request-port.js';
 import type { KeptLease } from '../session/kept-lease.js';
 
 /** Refusals after which the request has no queue entry. */
@@ -28,13 +26,4 @@ export class UnsettledEntry extends Error {
 
 export function isGoneAnyway(error: unknown): boolean {
   return hasCode(error, 'LOCK_NOT_HELD', 'SESSION_LOST', 'LEASE_NOT_FOUND', 'CLIENT_CLOSED');
-}
-
-/** Whether the error came from Latchkey 0.1, which refuses the fields of a lock kind as invalid. */
-export async function isFromOldNode(requests: RequestPort, error: unknown): Promise<boolean> {
-  if (!hasCode(error, 'INVALID_ARGUMENT')) return false;
-  return requests.call({ op: 'status' }).then(
-    (status) => runsReleaseBefore(status, 2),
-    () => false,
-  );
 }

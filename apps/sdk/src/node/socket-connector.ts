@@ -60,7 +60,6 @@ export function createSocketConnector(clientName?: string): Connector {
         autoConnect: false,
         auth,
         ...tls,
-        // A header, which nodes of 0.1 ignore; they refuse unknown handshake fields.
         ...(token === undefined ? {} : { extraHeaders: { authorization: `Bearer ${token}` } }),
       });
       // HTTP instrumentation would add each reconnect to the trace of whichever call noticed the failure.

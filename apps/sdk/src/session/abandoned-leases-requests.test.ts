@@ -1,7 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { compare } from '../kv/comparison.js';
-import { operation } from '../kv/operation.js';
 import { refused, ScriptedRequests, SuspendableClock } from '../test-support/lease-world.js';
 import { AbandonedLeases } from './abandoned-leases.js';
 import type { KeptLease } from './kept-lease.js';
@@ -9,11 +6,8 @@ import type { KeptLease } from './kept-lease.js';
 const ID = '0123456789abcdef';
 const NO_DEADLINE = { deadlineMs: Infinity };
 const DELAY_MS = 3_000;
-const DELAYED_KEY = `locks/delayed/${ID}.c1`;
-const DELAYED = { lease: ID, caller: 'c1', lockDelayMs: DELAY_MS };
 
-const lost = (facts: Partial<KeptLease> = {}): KeptLease =>
-  Object({ id: ID, earliestExpiryMs: -250, mayHaveLockDelay: true, ...facts });
+const lost = (facts: Partial<KeptLease> = {}): KeptLease => Object({ id: ID, earliestExpiryMs: -250, ...facts });
 
 function start() {
   const [clock, requests] = [new SuspendableClock(), new ScriptedRequests()];
@@ -44,14 +38,10 @@ describe('a lost lease', () => {
     expect(requests.calls).toEqual([]);
   });
 
-  it.each([
-    refused('UNAVAILABLE'),
-    refused('INVALID_ARGUMENT', { field: 'id' }),
-    Object.assign(new Error('other'), { field: 'op' }),
-  ])('is not revoked after %s', async (failure) => {
+  it('is left to expire if the cluster refuses to end it', async () => {
     const { clock, requests, abandoned } = start();
-    requests.script.leaseAbandon = () => Promise.reject(failure);
-    abandoned.add(lost({ mayHaveLockDelay: false }));
+    requests.script.leaseAbandon = () => Promise.reject(refused('UNAVAILABLE'));
+    abandoned.add(lost());
     await clock.advance(DELAY_MS);
     expect(requests.ops).toEqual(['leaseAbandon']);
   });
@@ -68,64 +58,5 @@ describe('a lost lease', () => {
     const release = { op: 'release', space: 'locks', name: 'job', lease: ID } as const;
     abandoned.release(lost({ wasLostEarly }), release);
     expect(requests.calls).toEqual(wasLostEarly ? [[release, { session: ID }]] : []);
-  });
-});
-
-describe('a lost lease on a node that can only revoke', () => {
-  async function lose(keys: string[], delayed: object = { holders: [DELAYED] }, lease = lost()) {
-    const world = start();
-    const { script } = world.requests;
-    script.leaseAbandon = () => Promise.reject(new InvalidArgumentError('unknown', { details: { field: 'op' } }));
-    script.leaseInfo = () => ({ keys });
-    script.lockInspect = (request) => (Object(request).name === 'delayed' ? delayed : { holders: [] });
-    world.abandoned.add(lease);
-    await world.clock.advance(0);
-    return world;
-  }
-
-  it('is revoked without a question if it never had a lock delay', async () => {
-    const { requests } = await lose([], {}, lost({ mayHaveLockDelay: false }));
-    expect(requests.calls.slice(1)).toEqual([[{ op: 'leaseRevoke', id: ID }, NO_DEADLINE]]);
-  });
-
-  it('is revoked in one step if none of its keys is a lock with a delay', async () => {
-    const { requests } = await lose(['plain', `elections/delayed/${ID}.c1`, `locks/delayed/${ID}`]);
-    expect(requests.ops).toEqual(['leaseAbandon', 'leaseInfo', 'leaseRevoke']);
-  });
-
-  it.each([{ holders: [] }, { holders: [], more: false }])('is revoked at once if it only waits: %j', async (lock) => {
-    expect((await lose([DELAYED_KEY], lock)).requests.ops.at(-1)).toBe('leaseRevoke');
-  });
-
-  it.each([false, true])('is revoked after the delay of its own hold, among other holders (%s)', async (more) => {
-    const holders = [{ lease: ID, caller: 'c2' }, { lease: 'other', caller: 'c1' }, DELAYED];
-    const { clock, requests } = await lose([DELAYED_KEY], { holders, more });
-    await clock.advance(DELAY_MS - 1);
-    expect(requests.ops).toEqual(['leaseAbandon', 'leaseInfo', 'lockInspect']);
-    await clock.advance(1);
-    expect(requests.ops.at(-1)).toBe('leaseRevoke');
-  });
-
-  it('is left to expire if its hold may be among those that are not listed', async () => {
-    const { clock, requests } = await lose([DELAYED_KEY], { holders: [], more: true });
-    await clock.advance(DELAY_MS);
-    expect(requests.ops).not.toContain('leaseRevoke');
-  });
-
-  const release = (space: string, name: string, caller = {}) => ({ op: 'release', space, name, lease: ID, ...caller });
-  const deletion = (key: string) => ({
-    op: 'txn',
-    compare: [compare(key).lease.equals(ID)],
-    success: [operation.delete(key)],
-    failure: [],
-  });
-
-  it.each<readonly [string, object]>([
-    [`locks/a/b/${ID}.c22`, release('locks', 'a/b', { caller: 'c22' })],
-    [`elections/boss/${ID}`, release('elections', 'boss')],
-    ...['plain', `my/locks/a/${ID}`, `locks/a/${ID}/note`].map((key) => [key, deletion(key)] as const),
-  ])('frees %s during a delay, if that is still its own', async (key, request) => {
-    const { requests } = await lose([DELAYED_KEY, key]);
-    expect(requests.calls.at(-1)).toStrictEqual([request, { session: ID }]);
   });
 });

@@ -1,6 +1,5 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { CORES } from '../client-internals.js';
-import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';
 
 const TTL_MS = 20_000;
@@ -37,28 +36,9 @@ it('keeps a lock with a delay for that delay, and frees the others at once', asy
   await client.lock('plain').acquire();
   await outage();
   expect(await client.lock('plain').tryAcquire()).not.toBeNull();
-  expect(await client.lock('delayed').tryAcquire()).toBeNull();
-  await cluster.advanceTime(8_000);
-  expect(await client.lock('delayed').tryAcquire()).not.toBeNull();
-});
-
-it('does the same on a node that can only revoke, and names the lost session', async () => {
-  const { cluster, client, outage, held } = await start();
-  const requests = CORES.get(client)?.requests ?? expect.unreachable();
-  const call = requests.call.bind(requests);
-  const unknown = new InvalidArgumentError('unknown operation', { details: { field: 'op' } });
-  vi.spyOn(requests, 'call').mockImplementation((request, options) =>
-    request.op === 'leaseAbandon' ? Promise.reject(unknown) : call(request, options),
-  );
-  await client.lock('delayed', { lockDelayMs: 8_000 }).acquire();
-  await client.lock('plain').acquire();
-  await client.rwLock('shared').read();
-  await client.kv.put('registered', '', { lease: String((await client.status()).session?.id) });
-  await outage();
-  expect([await held(), await client.kv.get('registered')]).toEqual([['delayed'], null]);
   await expect(client.lock('delayed').acquire({ waitMs: 0 })).rejects.toThrow('a session that this client has lost');
   await cluster.advanceTime(8_000);
-  expect(await held()).toEqual([]);
+  expect(await client.lock('delayed').tryAcquire()).not.toBeNull();
 });
 
 it('leaves a holder the time that it was promised, if the session is given up early', async () => {

@@ -33,7 +33,7 @@ const unanswered = () => new Promise(() => undefined);
 
 describe('a kept lease', () => {
   it('may have a lock delay until its owner knows better', () => {
-    expect(start().lease).toMatchObject({ mayHaveLockDelay: true, wasLostEarly: false, loss: null });
+    expect(start().lease).toMatchObject({ wasLostEarly: false, loss: null });
   });
 
   it('is in jeopardy after half of its TTL, and lost at its deadline', async () => {

@@ -22,8 +22,6 @@ export type KeptLeaseParts = {
 export class KeptLease {
   readonly id: string;
   readonly ttlMs: number;
-  /** False while it is certain that no lock with a delay was held under it. */
-  mayHaveLockDelay = true;
   /** Whether it was lost with time left, as after a stall. The cluster may then keep it for that time. */
   wasLostEarly = false;
   #state: 'live' | 'lost' | 'ended' = 'live';

@@ -28,11 +28,11 @@ function start(failure?: unknown) {
 }
 
 describe('the session', () => {
-  it('begins without a lock delay, and is given to callers before and after its grant', async () => {
+  it('is given to callers before and after its grant', async () => {
     const { sessions } = start();
     expect(sessions.live).toBeNull();
     const lease = await sessions.whenReady();
-    expect(lease).toMatchObject({ id: 'lease 1', ttlMs: TTL_MS, mayHaveLockDelay: false });
+    expect(lease).toMatchObject({ id: 'lease 1', ttlMs: TTL_MS });
     expect(await sessions.whenReady()).toBe(lease);
   });
 

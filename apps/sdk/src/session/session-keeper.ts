@@ -96,7 +96,6 @@ export class SessionKeeper {
       const { granter, ttlMs, inJeopardy, requested } = this.parts;
       const lease = await granter.grant(ttlMs, Number.POSITIVE_INFINITY, inJeopardy, requested);
       if (this.#closedBy !== null) return;
-      lease.mayHaveLockDelay = false;
       this.#current = lease;
       lease.onLost((error) => this.#onLost(lease, error));
       this.parts.sessionChanged(lease);

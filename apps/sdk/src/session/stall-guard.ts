@@ -44,10 +44,7 @@ export class StallGuard {
     this.#stage = 'quiet';
   }
 
-  /**
-   * Reports a stall, or its end, as a label of the instance. A label needs neither a grant nor a new kind of record, so
-   * it also works with older nodes.
-   */
+  /** Reports a stall, or its end, as a label of the instance, which needs no grant. */
   #register(since: string | null): void {
     const { session = null, instance = null } = this.policy ?? {};
     if (session === null || instance === null) return;

@@ -9,10 +9,6 @@ accepted:
     - equivalent: No lease has that id, and the entry is the first to make room.
       mutants:
         - '[] → ["Stryker was here"]'
-    - equivalent: The first element of the match is not read.
-      mutants:
-        - '[] → ["Stryker was here"] (2)'
-        - '[] → ["Stryker was here"] (3)'
   apps/sdk/src/session/heartbeat-starter.ts:
     - speed: A renewal that is due exactly then still goes out on time, in a frame of its own.
       mutants:

@@ -1,5 +1,5 @@
 import { isLeaseIdText } from '@latchkey/contracts';
-import { hasCode, InvalidArgumentError, LatchkeyError } from '../../errors/latchkey-error.js';
+import { hasCode, InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { checked, CHECKED_LATER, optionCheck, REQUIRED_FUNCTION, REQUIRED_TEXT } from '../../options/option-checks.js';
 import { callFunction, enclosingEntries } from '../call-chain.js';
 import type { EntryRequest } from '../entry-request.js';
@@ -50,8 +50,8 @@ export class TimedLockHandle {
 
   /**
    * Acquires the lock, in order of arrival. The TTL starts when the wait is over.
-   * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node responds; LatchkeyError TOO_MANY or
-   * UPGRADE_REQUIRED; the signal's reason when it aborts
+   * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node responds; LatchkeyError TOO_MANY;
+   * the signal's reason when it aborts
    */
   async acquire(options: Omit<AcquireOptions, 'maxHoldMs'> = {}): Promise<TimedHold> {
     return new TimedHold(this.name, await this.#obtain(options));
@@ -95,7 +95,7 @@ export class TimedLockHandle {
    */
   async resume(id: string): Promise<TimedHold | null> {
     if (!isLeaseIdText(checked('resume', 'id', REQUIRED_TEXT, id))) return null;
-    const state = await this.#client.timedHolds.resume(id, [this.name, ...this.#otherNames]).catch(this.#explain);
+    const state = await this.#client.timedHolds.resume(id, [this.name, ...this.#otherNames]);
     return state === null ? null : new TimedHold(this.name, state);
   }
 
@@ -116,26 +116,12 @@ export class TimedLockHandle {
     const { queues, timedHolds } = this.#client;
     const chain = enclosingEntries(queues);
     const startMs = queues.nowMs();
-    return timedHolds
-      .acquire(request, this.#ttlMs, (attempts) => {
-        const { waitMs: limitMs } = request;
-        // A request that follows a late grant has only the rest of the wait.
-        const waitMs = attempts.id !== '' && limitMs ? Math.max(1, startMs + limitMs - queues.nowMs()) : limitMs;
-        const own = { ...request, waitMs, attempts, kind: { ...request.kind, caller: queues.newCaller() } };
-        return chain.length === 0 || waitMs === 0 ? queues.acquire(own) : acquireNested(queues, own, chain, 0);
-      })
-      .catch(this.#explain);
-  }
-
-  /** A node before 0.7 refuses the operations and fields of timed locks as unknown. Their values were checked here. */
-  readonly #explain = (error: unknown): never => {
-    const isUnknown = error instanceof InvalidArgumentError && ['op', 'ttlMs', 'holdId'].includes(error.field ?? '');
-    if (!isUnknown && !hasCode(error, 'UPGRADE_REQUIRED')) throw error;
-    const needs = `${this.name}: a timed lock needs cluster version 9, and so Latchkey 0.7 on every node`;
-    if (!hasCode(error, 'UPGRADE_REQUIRED')) throw new LatchkeyError('UPGRADE_REQUIRED', needs, { cause: error });
-    throw new LatchkeyError('UPGRADE_REQUIRED', `${needs} (${error.message})`, {
-      details: error.details,
-      cause: error,
+    return timedHolds.acquire(request, this.#ttlMs, (attempts) => {
+      const { waitMs: limitMs } = request;
+      // A request that follows a late grant has only the rest of the wait.
+      const waitMs = attempts.id !== '' && limitMs ? Math.max(1, startMs + limitMs - queues.nowMs()) : limitMs;
+      const own = { ...request, waitMs, attempts, kind: { ...request.kind, caller: queues.newCaller() } };
+      return chain.length === 0 || waitMs === 0 ? queues.acquire(own) : acquireNested(queues, own, chain, 0);
     });
-  };
+  }
 }
