@@ -2,7 +2,7 @@ import type { ApplyContext, ReplicatedState } from './apply/apply-context.js';
 import type { Work } from './apply/steps.js';
 import type { AuditNote } from './auth/command-types.js';
 import type { Need } from './auth/needs.js';
-import type { Behaviour } from './behaviour-flags.js';
+import type { Behaviour } from './migrations/behaviour-flags.js';
 import type { ByteSink } from './codec/byte-sink.js';
 import type { ByteSource } from './codec/byte-source.js';
 import type { Command, CommandOf } from './commands.js';

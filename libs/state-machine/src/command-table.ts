@@ -1,6 +1,6 @@
 import { AUTH_COMMANDS } from './auth/commands.js';
 import type { Need } from './auth/needs.js';
-import { BEHAVIOURS, type Behaviour } from './behaviour-flags.js';
+import { BEHAVIOURS, type Behaviour } from './migrations/behaviour-flags.js';
 import { CLUSTER_COMMANDS } from './cluster/commands.js';
 import type { ByteSink } from './codec/byte-sink.js';
 import { MalformedCommandBatch, type ByteSource } from './codec/byte-source.js';

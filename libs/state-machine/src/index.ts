@@ -1,4 +1,10 @@
-export { BASE_CLUSTER_VERSION, BEHAVIOURS, CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from './behaviour-flags.js';
+export {
+  BASE_CLUSTER_VERSION,
+  BEHAVIOURS,
+  CURRENT_BEHAVIOUR,
+  isBehaviour,
+  type Behaviour,
+} from './migrations/behaviour-flags.js';
 export { needsOfCommand, versionOfCommand } from './command-table.js';
 export { versionOfBatch, versionOfRows } from './cluster/required-version.js';
 export { isCold, pastValueBytes } from './mvcc/cold-record.js';
@@ -154,6 +160,6 @@ export {
   pendingInComment,
   recordInComments,
   SYNC_MARK,
-} from './sync/comment-claims.js';
+} from './migrations/comment-claims.js';
 export { LeasePreview, PREVIEW_SECTIONS } from './preview/lease-preview.js';
 export { QUEUE_PREFIXES } from './preview/queue-activity.js';

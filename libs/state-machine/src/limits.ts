@@ -15,7 +15,7 @@ export const MAX_SESSION_OUTCOMES = 4_096;
 export const MAX_SESSION_OUTCOME_BYTES = 16 * 1024 * 1024;
 /**
  * As above, for all sessions together and including the records' keys. Beyond it, the largest sessions lose their
- * cached outcomes that contain records.
+ * cached outcomes that contain records. Without it, a hundred sessions could produce a checkpoint of gigabytes.
  */
 export const MAX_ALL_SESSIONS_OUTCOME_BYTES = 128 * 1024 * 1024;
 /**

@@ -5,7 +5,7 @@ import type { KeyRecord, PastRecord } from './mvcc/key-record.js';
 import type { LeaseChange, PastRevisionEvents, QueueGrant, RevisionEvents } from './events.js';
 import type { Outcome, Refusal } from './outcomes.js';
 import type { QueueSpace } from './commands.js';
-import type { Behaviour } from './behaviour-flags.js';
+import type { Behaviour } from './migrations/behaviour-flags.js';
 import type { ConfigHistoryReader } from './config/config-history.js';
 import type { ConfigSchemasReader } from './config/config-schemas.js';
 import type { LockTerms } from './locks/command-types.js';

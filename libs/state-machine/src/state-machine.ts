@@ -1,6 +1,6 @@
 import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
 import { emptyState, type ReplicatedState } from './apply/apply-context.js';
-import { CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from './behaviour-flags.js';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from './migrations/behaviour-flags.js';
 import { decodeEntry, type EntryBatches } from './codec/batch-group.js';
 import type { CommandBatch, QueueSpace } from './commands.js';
 import type { PastRevisionEvents } from './events.js';
@@ -43,8 +43,18 @@ import type { SyncRecordsReader } from './sync/sync-records.js';
 
 type Entry = EntryMeta & { readonly command: Uint8Array };
 
-/** An entry with an unknown number is malformed under any behaviour. */
-const behaviourOf = ({ command }: Entry): Behaviour => (isBehaviour(command[0]) ? command[0] : CURRENT_BEHAVIOUR);
+function behaviourOf({ index, command }: Entry): Behaviour {
+  const number = command[0] ?? 0;
+  if (isBehaviour(number)) return number;
+  // Such an entry once took effect, so skipping it as malformed would lose its writes.
+  invariant(
+    number === 0 || number > BEHAVIOURS.base,
+    `log entry ${index} has behaviour ${number}, which only builds before Latchkey 0.1.0 wrote; ` +
+      'back up the cluster with Latchkey 1.0.0, and restore that backup',
+  );
+  // An entry with any other number is malformed under every behaviour.
+  return CURRENT_BEHAVIOUR;
+}
 
 /**
  * The replicated state of one node: keys with their history, leases, lock and election queues, and the outcomes cached
@@ -110,7 +120,7 @@ export class StateMachine implements StateReader {
 
   /**
    * Applies one committed entry. A batch that cannot be decoded has the single outcome MALFORMED.
-   * @throws StateInvariantViolation when the entry does not directly follow the last one.
+   * @throws StateInvariantViolation when the entry does not directly follow the last one, or predates the first release.
    */
   apply(entry: Entry): ApplyResult {
     return this.#applyAtOnce(entry, decodeEntry(entry.command));

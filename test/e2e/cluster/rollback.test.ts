@@ -2,15 +2,16 @@
 import { nodeId } from '@latchkey/raft';
 import { createPostgresLogStore } from '@latchkey/storage-postgres';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../../../libs/state-machine/src/behaviour-flags.js';
+import {
+  BEHAVIOURS,
+  CURRENT_BEHAVIOUR,
+  type Behaviour,
+} from '../../../libs/state-machine/src/migrations/behaviour-flags.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 
 /** The newest format of the store that is known to a build which does not know the behaviour. */
 const LAST_FORMAT_WITHOUT: Readonly<Record<Behaviour, number>> = {
-  [BEHAVIOURS.first]: 0,
-  [BEHAVIOURS.limitedReads]: 8,
-  [BEHAVIOURS.limitedAnswers]: 9,
-  [BEHAVIOURS.leavesWithBothKeys]: 9,
+  [BEHAVIOURS.base]: 9,
   [BEHAVIOURS.clusterVersion]: 10,
   [BEHAVIOURS.fleet]: 11,
   [BEHAVIOURS.plans]: 12,

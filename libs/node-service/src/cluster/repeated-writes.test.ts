@@ -92,7 +92,7 @@ describe('a write that a session sends again', () => {
 
   it('stays whole while a member may not know the stand-in, and if it cannot be decoded', () => {
     const { shorten } = started();
-    const old = batch(1, [1], BEHAVIOURS.first);
+    const old = batch(1, [1], BEHAVIOURS.base);
     const cut = batch(1, [1]).subarray(0, VALUE.length);
     expect([shorten(old, [old]), shorten(cut, [cut]), shorten(batch(1, [1]), [cut])]).toEqual([null, null, null]);
   });

@@ -1,5 +1,6 @@
 import type { Steps } from '@latchkey/scheduler/steps';
-import { BEHAVIOURS, type Behaviour } from '../behaviour-flags.js';
+import type { Behaviour } from '../migrations/behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { KeyEvent, LeaseChange, QueueGrant, RevisionEvents } from '../events.js';
 import { IdempotencyKeys } from '../sessions/idempotency-keys.js';
 import { KeySpace } from '../mvcc/key-space.js';
@@ -136,13 +137,13 @@ function follow(context: ApplyContext, event: KeyEvent, { written, note, reason 
   hash.mixEvent(event);
   const ended = queues.follow(event);
   if (ended !== null) endHold(context, ended, written, reason);
-  if (context.behaviour >= BEHAVIOURS.clusterVersion) configHistory.follow(event, written, note);
-  if (context.behaviour >= BEHAVIOURS.sources) followEdit(context.state, event, written.revision);
+  if (context.behaviour >= SINCE.configHistory) configHistory.follow(event, written, note);
+  if (context.behaviour >= SINCE.syncEdits) followEdit(context.state, event, written.revision);
 }
 
 function grantLocks(context: ApplyContext, written: RevisionEvents, maxWork: number): void {
   const { queues, hash } = context.state;
-  for (const grant of queues.settle(context.behaviour >= BEHAVIOURS.clusterVersion ? written : null, maxWork)) {
+  for (const grant of queues.settle(context.behaviour >= SINCE.grantTimes ? written : null, maxWork)) {
     context.grants.push(grant);
     hash.mixText(grant.name);
     hash.mixText(grant.leaseId);
@@ -164,7 +165,7 @@ function endHold(context: ApplyContext, holder: QueueEntry, written: RevisionEve
   const { space, leaseId } = holder.id;
   if (reason === 'forced' || (reason === 'released' && leaseId !== context.session))
     context.evictions.push(holder.record);
-  if (space === 'locks' && context.behaviour >= BEHAVIOURS.clusterVersion)
+  if (space === 'locks' && context.behaviour >= SINCE.lockHistory)
     context.state.lockHistory.add(holdOf(holder, written, reason));
 }
 

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { MAX_VALUE_BYTES } from '../limits.js';
 import { SECTIONS } from '../rows/state-rows.js';
@@ -76,17 +75,13 @@ it('caches the outcome of a command that takes several steps', () => {
   expect([attempt(), attempt()]).toMatchObject([ended, ended]);
 });
 
-it.each([
-  [BEHAVIOURS.limitedReads, 'transaction'],
-  [BEHAVIOURS.limitedAnswers, 'refused'],
-])('under behaviour %i, a retry beyond the limit on all sessions gives: %s', (behaviour, type) => {
+it('refuses a retry beyond the limit on all sessions', () => {
   const machine = new TestMachine();
-  machine.behaviour = behaviour;
   machine.run({ ...put('large', ''), value: new Uint8Array(MAX_VALUE_BYTES) });
   const read = only(1, txn([], Array(31).fill(readPrefix('large'))));
   for (let session = 1; session <= 9; session += 1) {
     machine.run(grant(session));
     machine.session(session, 0, read);
   }
-  expect(machine.session(1, 0, read).map((outcome) => outcome.type)).toEqual([type]);
+  expect(machine.session(1, 0, read).map((outcome) => outcome.type)).toEqual(['refused']);
 });

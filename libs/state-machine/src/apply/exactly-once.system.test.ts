@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { key } from '../ids.js';
 import {
@@ -160,13 +159,12 @@ describe('cached responses that exceed the byte limit for all sessions', () => {
   const reads = (machine: TestMachine): number => version(machine, 'reads');
 
   /** Each session has asked once for nearly as much as one command may read. */
-  function machineWithLargeAnswers(behaviour: Behaviour): TestMachine {
+  function machineWithLargeAnswers(): TestMachine {
     const machine = new TestMachine();
     const value = 'v'.repeat(MAX_VALUE_BYTES);
     for (let index = 0; index < LARGE_VALUES; index += 1) machine.run(put(`large/${index}`, value));
     machine.run(put('small', 'before'), grant(SMALL_SESSION));
     machine.session(SMALL_SESSION, 0, sequences([1, put('small', 'after', { wantPrevious: true })]));
-    machine.behaviour = behaviour;
     for (let session = 1; session <= SESSIONS; session += 1) {
       machine.run(grant(session));
       machine.session(session, 0, sequences([1, readAll]));
@@ -184,22 +182,13 @@ describe('cached responses that exceed the byte limit for all sessions', () => {
   }
 
   it('are evicted from the largest sessions, and their commands are not applied again', () => {
-    const machine = machineWithLargeAnswers(CURRENT_BEHAVIOUR);
+    const machine = machineWithLargeAnswers();
     expect(machine.session(1, 0, sequences([1, readAll]))).toMatchObject([{ code: 'ANSWER_FORGOTTEN' }]);
     expect(reads(machine)).toBe(SESSIONS);
     const small = machine.session(SMALL_SESSION, 0, sequences([1, put('small', 'again')]));
     expect(small).toMatchObject([{ type: 'put', previous: { version: 1 } }]);
     expect(machine.session(1, 0, sequences([2, readAll]))).toMatchObject([{ succeeded: true }]);
     expect(answerBytes(machine)).toBeLessThan(MAX_ALL_SESSIONS_OUTCOME_BYTES);
-  });
-
-  it('are all kept while the entries use a behaviour that predates the limit', () => {
-    const machine = machineWithLargeAnswers(BEHAVIOURS.limitedReads);
-    expect(machine.session(1, 0, sequences([1, readAll]))).toMatchObject([{ succeeded: true }]);
-    expect(answerBytes(machine)).toBeGreaterThan(MAX_ALL_SESSIONS_OUTCOME_BYTES);
-    machine.behaviour = CURRENT_BEHAVIOUR;
-    machine.session(2, 0, sequences([2, put('small', '')]));
-    expect(machine.session(1, 0, sequences([1, readAll]))).toMatchObject([{ code: 'ANSWER_FORGOTTEN' }]);
   });
 });
 

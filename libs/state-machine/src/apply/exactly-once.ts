@@ -1,7 +1,6 @@
 import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from './apply-context.js';
 import { at } from '../at.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
 import { executeCommand } from './command-execution.js';
 import { encodeCommandBatch } from '../codec/command-batch-codec.js';
 import type { Command, CommandBatch, CommandOrigin } from '../commands.js';
@@ -13,6 +12,9 @@ import { StateHash } from '../state-hash.js';
 import { asRequested, isProvisional } from '../config/repeated-requests.js';
 import { recalledFor, refuseCommand, refuseSession } from '../auth/authorize.js';
 import { finish, stepsOf, Unfinished, UNPACED, type Work } from './steps.js';
+
+/** Replaces the behaviour in a command's hash, which is stored: a retry after an upgrade must have the same one. */
+const HASHED_BEHAVIOUR = 1;
 
 type SessionOrigin = Extract<CommandOrigin, { readonly type: 'session' }>;
 
@@ -95,9 +97,7 @@ function keepForSession(context: ApplyContext, { leaseId, sequence }: SessionReq
   sessions.remember(leaseId, sequence, outcome);
   hash.mixNumber(sequence);
   mixOutcome(hash, outcome);
-  if (context.behaviour >= BEHAVIOURS.limitedAnswers) {
-    for (const affectedSession of sessions.forgetLargest()) hash.mixText(affectedSession);
-  }
+  for (const affectedSession of sessions.forgetLargest()) hash.mixText(affectedSession);
   return outcome;
 }
 
@@ -124,13 +124,12 @@ function executeWithKey(context: ApplyContext, clientKey: string, command: Comma
   return work instanceof Unfinished ? work.map(keep) : keep(work);
 }
 
-/**
- * Hashes a command, to detect an idempotency key that is reused for a different one. The encoding always uses
- * `BEHAVIOURS.first`, so that a retry after a cluster upgrade has the same hash.
- */
+/** Hashes a command, to detect an idempotency key that is reused for a different one. */
 function hashCommand(command: Command): string {
   const hash = new StateHash();
-  hash.mixBytes(encodeCommandBatch({ origin: { type: 'none' }, commands: [command] }, BEHAVIOURS.first));
+  const encoded = encodeCommandBatch({ origin: { type: 'none' }, commands: [command] });
+  encoded[0] = HASHED_BEHAVIOUR;
+  hash.mixBytes(encoded);
   return hash.digest();
 }
 

@@ -1,5 +1,5 @@
 import type { Steps } from '@latchkey/scheduler/steps';
-import type { Behaviour } from '../behaviour-flags.js';
+import type { Behaviour } from '../migrations/behaviour-flags.js';
 import type { EntryBatches } from '../codec/batch-group.js';
 import type { CommandBatch } from '../commands.js';
 import type { Outcome } from '../outcomes.js';

@@ -5,7 +5,7 @@ import { isSingleKey } from '../mvcc/key-range.js';
 import { key, type Key } from '../ids.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
 import type { DeleteOutcome, PutOutcome, RangeOutcome, Refusal } from '../outcomes.js';
-import { readBudgetOf } from './read-budget.js';
+import { ReadBudget } from './read-budget.js';
 import { refusal } from '../refusal.js';
 import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
 import { growsData, isOverQuota } from '../cluster/quota.js';
@@ -26,7 +26,7 @@ export function executePut(context: ApplyContext, operation: PutOperation): Work
 export function executeDelete(context: ApplyContext, operation: DeleteOperation): Work<DeleteOutcome | Refusal> {
   const refused = refuseDelete(context.state, operation);
   if (refused !== null) return refused;
-  const budget = operation.wantPrevious ? readBudgetOf(context) : null;
+  const budget = operation.wantPrevious ? new ReadBudget(context.state.keySpace) : null;
   budget?.add(operation);
   if (budget?.isExceeded === true) return refusal('TOO_LARGE');
   const work = deleteRange(context, operation);

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { Comparison, Operation, PutOperation } from '../commands.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import { MAX_READ_BYTES, MAX_READ_RECORDS, MAX_VALUE_BYTES } from '../limits.js';
@@ -13,8 +12,6 @@ const READS_OF_EACH = 119;
 const putLarge = (name: string): PutOperation => ({ ...put(name, ''), value: new Uint8Array(MAX_VALUE_BYTES) });
 /** This many exceed the limit, because each record is charged an overhead besides its value. */
 const TOO_MANY_LARGE = MAX_READ_BYTES / MAX_VALUE_BYTES;
-/** The state hash after the test's two entries, from a build without the read limit. */
-const OLD_STATE_HASH = 'b6f4e522ed3c82d4';
 
 const times = <Element>(count: number, element: Element): Element[] => Array.from({ length: count }, () => element);
 const readKeys = (prefix: string, limit = 0): Operation => ({ ...readPrefix(prefix, limit), keysOnly: true });
@@ -100,25 +97,5 @@ describe('a deletion of very many keys', () => {
     const machine = machineWithKeys(MAX_READ_RECORDS + 1);
     expect(machine.do(delPrefix('k/'))).toMatchObject({ code: 'TOO_LARGE' });
     expect(machine.do(delPrefix('k/', false))).toMatchObject({ deletedCount: MAX_READ_RECORDS + 1 });
-  });
-});
-
-describe('an entry from before reads had a limit', () => {
-  it('is applied without the limit, as it was originally', () => {
-    const machine = machineWithKeys(KEYS);
-    machine.behaviour = BEHAVIOURS.first;
-    const outcome = machine.do(txn([], [put('flag', ''), ...times(READS_OF_EACH, readKeys('k/'))]));
-    expect(outcome).toMatchObject({ succeeded: true });
-    expect(machine.do(delPrefix(''))).toMatchObject({ deletedCount: KEYS + 1 });
-  });
-
-  it('gives the same state hash, and a retry under a newer behaviour matches its idempotency key', () => {
-    const machine = new TestMachine();
-    machine.behaviour = BEHAVIOURS.first;
-    const answered = machine.withKey('first', put('a', '1'));
-    machine.withKey('second', txn([], [readPrefix('')]));
-    expect(machine.state.stateHash).toBe(OLD_STATE_HASH);
-    machine.behaviour = BEHAVIOURS.limitedReads;
-    expect(machine.withKey('first', put('a', '1'))).toBe(answered);
   });
 });

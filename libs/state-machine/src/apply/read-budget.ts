@@ -1,5 +1,3 @@
-import type { ApplyContext } from './apply-context.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { Comparison, DeleteOperation, PutOperation, RangeOperation } from '../commands.js';
 import { DeletedRanges } from './deleted-ranges.js';
 import { contains, singleKey, type KeyRange } from '../mvcc/key-range.js';
@@ -12,6 +10,8 @@ type Read = { readonly range: KeyRange; readonly limit: number; readonly keysOnl
 
 /**
  * Counts what a command will read before it writes anything, so that a command over the limit is refused as a whole.
+ * Without the limit, one transaction could read all keys a thousand times and exhaust the memory of every node, and do
+ * so again at each replay of the log.
  *
  * The count is an upper bound, computed from the state before the command. The command's own puts count towards its
  * later reads. A read with a limit is extended by the number of keys deleted earlier in its range, because it can reach
@@ -82,7 +82,3 @@ export class ReadBudget {
     this.#bytesLeft -= byteCount;
   }
 }
-
-/** Null for an entry that was proposed before `BEHAVIOURS.limitedReads`. */
-export const readBudgetOf = ({ behaviour, state }: ApplyContext): ReadBudget | null =>
-  behaviour >= BEHAVIOURS.limitedReads ? new ReadBudget(state.keySpace) : null;

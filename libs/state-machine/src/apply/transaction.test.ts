@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import type { Comparison, Operation, TransactionOperation } from '../commands.js';
 import { key } from '../ids.js';
 import { prefixRange, singleKey } from '../mvcc/key-range.js';
@@ -74,15 +74,12 @@ describe('transaction', () => {
     expect(machine.state.revision).toBe(2);
   });
 
-  it.each([BEHAVIOURS.first, CURRENT_BEHAVIOUR])(
-    'succeeds only if all comparisons hold, in version %i',
-    (behaviour) => {
-      const machine = Object.assign(new TestMachine(), { behaviour });
-      machine.run(put('a', ''));
-      expect(machine.do(txn([absent('b'), absent('a')], []))).toMatchObject({ succeeded: false });
-      expect(machine.do(txn([absent('b'), absent('c')], []))).toMatchObject({ succeeded: true });
-    },
-  );
+  it.each([BEHAVIOURS.base, CURRENT_BEHAVIOUR])('succeeds only if all comparisons hold, in version %i', (behaviour) => {
+    const machine = Object.assign(new TestMachine(), { behaviour });
+    machine.run(put('a', ''));
+    expect(machine.do(txn([absent('b'), absent('a')], []))).toMatchObject({ succeeded: false });
+    expect(machine.do(txn([absent('b'), absent('c')], []))).toMatchObject({ succeeded: true });
+  });
 
   it('shows none of its writes while it pauses, and all of them once it has an outcome', () => {
     const machine = new TestMachine({ workPerStep: 0 });

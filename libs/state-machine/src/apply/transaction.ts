@@ -6,7 +6,7 @@ import { assertNever } from '../invariant.js';
 import { deleteRange, put, readRange } from './operations.js';
 import type { OperationOutcome, Refusal, TransactionOutcome } from '../outcomes.js';
 import { entryIdOfKey } from '../locks/queue-key.js';
-import { readBudgetOf, type ReadBudget } from './read-budget.js';
+import { ReadBudget } from './read-budget.js';
 import { refusal } from '../refusal.js';
 import { refuseShape } from './transaction-shape.js';
 import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
@@ -28,9 +28,9 @@ export function executeTransaction(
 ): Work<TransactionOutcome | Refusal> {
   const wrongShape = refuseShape(transaction);
   if (wrongShape !== null) return wrongShape;
-  const budget = readBudgetOf(context);
+  const budget = new ReadBudget(context.state.keySpace);
   const branch = chooseBranch(context.state, transaction, budget);
-  if (budget?.isExceeded === true) return refusal('TOO_LARGE');
+  if (budget.isExceeded) return refusal('TOO_LARGE');
   const refused = refuseSteps(context.state, branch, new Set());
   if (refused !== null) return refused;
   if (isOverQuota(context.state) && growsData(context.state, writesOf(branch))) return refusal('QUOTA_EXCEEDED');
@@ -38,14 +38,14 @@ export function executeTransaction(
 }
 
 /** Evaluates the comparisons and selects the branch to run. The result is invalid if the budget was exceeded. */
-function chooseBranch(state: ReplicatedState, transaction: TransactionOperation, budget: ReadBudget | null): Branch {
+function chooseBranch(state: ReplicatedState, transaction: TransactionOperation, budget: ReadBudget): Branch {
   const succeeded = transaction.comparisons.every(
-    (comparison) => budget?.allows(comparison) !== false && holds(state.keySpace, comparison),
+    (comparison) => budget.allows(comparison) && holds(state.keySpace, comparison),
   );
   const operations: readonly Operation[] = succeeded ? transaction.success : transaction.failure;
   const steps = operations.map((each): Step => {
     if (each.type === 'transaction') return chooseBranch(state, each, budget);
-    budget?.add(each);
+    budget.add(each);
     return each;
   });
   return { type: 'branch', succeeded, steps };

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import { CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import type { Command, CommandOrigin } from '../commands.js';
 import type { ConfigChangeCommand } from '../config/command-types.js';
 import { key } from '../ids.js';

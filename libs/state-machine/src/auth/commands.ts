@@ -1,5 +1,5 @@
 import type { ApplyContext } from '../apply/apply-context.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import { decodeChoice, decodeFlag } from '../codec/fields.js';
 import type { CommandDefinition, CommandTable } from '../command-definition.js';
 import type { Command, CommandOf } from '../commands.js';

@@ -1,4 +1,4 @@
-import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from '../behaviour-flags.js';
+import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from '../migrations/behaviour-flags.js';
 import { ByteWriter } from '../codec/byte-sink.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import { decodeWhole } from '../rows/section-rows.js';

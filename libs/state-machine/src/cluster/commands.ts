@@ -1,6 +1,7 @@
 import type { ApplyContext } from '../apply/apply-context.js';
 import { ADMIN_ONLY } from '../auth/needs.js';
-import { BEHAVIOURS, isBehaviour } from '../behaviour-flags.js';
+import { BEHAVIOURS, isBehaviour } from '../migrations/behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { CommandTable } from '../command-definition.js';
 import type { CommandOf } from '../commands.js';
 import { revision } from '../ids.js';
@@ -8,7 +9,7 @@ import { invariant } from '../invariant.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { unsupportedVersion } from './cluster-settings.js';
-import { migrateComments } from '../sync/comment-claims.js';
+import { migrateComments } from '../migrations/comment-claims.js';
 
 export const CLUSTER_COMMANDS: CommandTable<'clusterUpdate' | 'revisionJump'> = {
   clusterUpdate: {
@@ -52,8 +53,9 @@ function executeClusterUpdate(
 ): Outcome {
   if (version < BEHAVIOURS.clusterVersion) return refusal('MALFORMED');
   invariant(isBehaviour(version), unsupportedVersion(version));
-  if (state.cluster.version < BEHAVIOURS.clusterVersion) state.configHistory.begin(state.keySpace.revision);
-  if (state.cluster.version < BEHAVIOURS.sources && version >= BEHAVIOURS.sources) migrateComments(state);
+  const reaches = (since: number): boolean => state.cluster.version < since && version >= since;
+  if (reaches(SINCE.historyStart)) state.configHistory.begin(state.keySpace.revision);
+  if (reaches(SINCE.commentClaims)) migrateComments(state);
   state.cluster.update(version, quotaBytes, proposedAtMs);
   state.hash.mixText('clusterUpdated');
   state.hash.mixNumber(state.cluster.version);

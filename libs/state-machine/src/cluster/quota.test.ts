@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import { CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { RECORD_OVERHEAD_BYTES } from '../limits.js';
 import { compact, del, delPrefix, enter, grant, lease, leave, put, revoke, txn } from '../test-support/commands.js';

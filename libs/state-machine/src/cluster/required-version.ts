@@ -1,4 +1,4 @@
-import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../behaviour-flags.js';
+import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
 import { CLUSTER_COMMANDS } from './commands.js';
 

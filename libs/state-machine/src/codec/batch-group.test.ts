@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../migrations/behaviour-flags.js';
 import type { Command, CommandBatch } from '../commands.js';
 import { MAX_KEY_BYTES } from '../limits.js';
 import { StateMachine } from '../state-machine.js';

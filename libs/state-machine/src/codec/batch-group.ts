@@ -1,7 +1,8 @@
 // A log entry holds one batch, or from behaviour 7 on a group of them (decision 1):
 //
 //     behaviour u8 | GROUP_TAG u8 | size u16, body of a batch | size u16, body of a batch | …
-import { BEHAVIOURS, isBehaviour, type Behaviour } from '../behaviour-flags.js';
+import { isBehaviour, type Behaviour } from '../migrations/behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { CommandBatch } from '../commands.js';
 import { ByteWriter } from './byte-sink.js';
 import { ByteSource, MalformedCommandBatch } from './byte-source.js';
@@ -52,7 +53,7 @@ export function decodeEntry(bytes: Uint8Array): EntryBatches {
   if (!isBehaviour(behaviour)) return [null];
   const source = new ByteSource(bytes);
   source.byte();
-  if (behaviour < BEHAVIOURS.plans || bytes[1] !== GROUP_TAG) return [bodyOrNull(source, source.remaining)];
+  if (behaviour < SINCE.batchGroups || bytes[1] !== GROUP_TAG) return [bodyOrNull(source, source.remaining)];
   source.byte();
   const batches: (CommandBatch | null)[] = [];
   do {

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../migrations/behaviour-flags.js';
 import { decodeEntry } from './batch-group.js';
 import { ByteSource, KEPT_BUFFER_BYTES, MalformedCommandBatch } from './byte-source.js';
 import { decodeBody, encodeCommandBatch } from './command-batch-codec.js';
@@ -14,7 +14,7 @@ import { bytes, grant, lease, put } from '../test-support/commands.js';
 const PROPERTY_RUNS = 300;
 const ABSURD_DEPTH = 100_000;
 /** Behaviour number, no origin, one command. */
-const HEADER = [1, 0, 1];
+const HEADER = [BEHAVIOURS.base, 0, 1];
 
 const behaviourOf = (encoded: Uint8Array) => encoded[0] as Behaviour;
 /** Unlike `decodeEntry`, it throws the reason. */
@@ -48,7 +48,10 @@ describe('command batch codec', () => {
   });
 
   it('rejects random bytes as malformed, unless they are the exact encoding of a batch', () => {
-    const noise = fc.tuple(fc.constantFrom(HEADER, [1, 1], [2, 2], []), fc.uint8Array({ maxLength: 60 }));
+    const noise = fc.tuple(
+      fc.constantFrom(HEADER, [BEHAVIOURS.base, 1], [CURRENT_BEHAVIOUR, 2], []),
+      fc.uint8Array({ maxLength: 60 }),
+    );
     fc.assert(
       fc.property(noise, ([header, tail]) => {
         const encoded = Uint8Array.from([...header, ...tail]);

@@ -1,4 +1,4 @@
-import { CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
+import { CURRENT_BEHAVIOUR, type Behaviour } from '../migrations/behaviour-flags.js';
 import { ByteCounter, ByteWriter, type ByteSink } from './byte-sink.js';
 import { MalformedCommandBatch, type ByteSource } from './byte-source.js';
 import { decodeCommand, encodeCommand } from '../command-table.js';

@@ -2,7 +2,7 @@ import { Unfinished } from '../apply/steps.js';
 import { SETTING_KEY } from '../auth/audit-trail.js';
 import type { AuditNote } from '../auth/command-types.js';
 import { readNeed, writeNeed } from '../auth/needs.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import { MalformedCommandBatch, type ByteSource } from '../codec/byte-source.js';
 import { decodeChoice, NAME_LENGTH, TEXT_LENGTH } from '../codec/fields.js';
 import type { CommandDefinition, CommandTable } from '../command-definition.js';

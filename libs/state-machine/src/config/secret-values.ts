@@ -4,7 +4,7 @@ import { MAX_KEY_BYTES } from '../limits.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
 import { settingValuesOf } from './schema-guard.js';
 import type { ApplyContext } from '../apply/apply-context.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { Refusal } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { isSecretValue } from './secret-marker.js';
@@ -32,6 +32,6 @@ export function overwrittenSecret(
  * node check the write again, and refuse it itself.
  */
 export const protectSecrets = ({ state, behaviour }: ApplyContext, command: Command): Refusal | null =>
-  behaviour >= BEHAVIOURS.clusterVersion && overwrittenSecret(state.keySpace, command) !== null
+  behaviour >= SINCE.protectedSecrets && overwrittenSecret(state.keySpace, command) !== null
     ? refusal('SCHEMA_CHANGED')
     : null;

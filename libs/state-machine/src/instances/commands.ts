@@ -1,6 +1,6 @@
 import type { ApplyContext } from '../apply/apply-context.js';
 import { leaseNeed } from '../auth/needs.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import { isOverQuota } from '../cluster/quota.js';
 import type { CommandTable } from '../command-definition.js';
 import type { Outcome } from '../outcomes.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import { CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { MAX_ENDED_LEASES } from '../limits.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';

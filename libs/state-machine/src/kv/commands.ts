@@ -2,7 +2,7 @@ import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
 import { executeDelete, executePut } from '../apply/operations.js';
 import { executeTransaction } from '../apply/transaction.js';
 import { ADMIN_ONLY, leaseNeed, readNeed, writeNeed, type Need } from '../auth/needs.js';
-import { BASE_CLUSTER_VERSION } from '../behaviour-flags.js';
+import { BASE_CLUSTER_VERSION } from '../migrations/behaviour-flags.js';
 import type { CommandTable } from '../command-definition.js';
 import type { CommandOf, DeleteOperation, Operation, PutOperation } from '../commands.js';
 import { revision } from '../ids.js';

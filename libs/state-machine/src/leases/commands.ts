@@ -1,7 +1,7 @@
 import type { ReplicatedState } from '../apply/apply-context.js';
 import { Unfinished } from '../apply/steps.js';
 import { ADMIN_ONLY, leaseNeed } from '../auth/needs.js';
-import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../behaviour-flags.js';
+import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { CommandTable } from '../command-definition.js';
 import type { CommandOf } from '../commands.js';
 import {

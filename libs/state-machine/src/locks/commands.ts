@@ -1,6 +1,6 @@
 import { Unfinished } from '../apply/steps.js';
 import { leaseNeed, queueNeed, type Need } from '../auth/needs.js';
-import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../behaviour-flags.js';
+import { BASE_CLUSTER_VERSION, BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { ByteSink } from '../codec/byte-sink.js';
 import type { ByteSource } from '../codec/byte-source.js';
 import {

@@ -19,7 +19,7 @@ import {
 } from './command-types.js';
 import { queueKey, type QueueEntryId } from './queue-key.js';
 import { isDelayed, termsOf, type QueueEntry, type LockRequest } from './queue.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import { grantHoldLease, startHold } from './timed-holds.js';
 
 const CALLER = /^[\w-]+$/;
@@ -27,7 +27,7 @@ const CALLER = /^[\w-]+$/;
 export function executeLockEnter(context: ApplyContext, command: EnterCommand): Work<Outcome> {
   const { keySpace, leases, queues, hash } = context.state;
   const { names, leaseId, caller, terms, chain, value } = command;
-  const maxNames = context.behaviour >= BEHAVIOURS.timedLocks ? MAX_LOCK_NAMES : FIRST_MAX_LOCK_NAMES;
+  const maxNames = context.behaviour >= SINCE.manyLocks ? MAX_LOCK_NAMES : FIRST_MAX_LOCK_NAMES;
   if (names.length > maxNames || !isWellFormed(command)) return refusal('MALFORMED');
   const ids = (names.length > 1 ? [...names].sort() : names).map((name): QueueEntryId => ({
     space: 'locks',

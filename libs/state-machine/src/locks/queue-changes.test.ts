@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import { key } from '../ids.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import { compact, del, enter, evict, grant, lease, leave, put, revoke, text, txn } from '../test-support/commands.js';
@@ -170,26 +170,16 @@ describe('lock key written by another etcd client', () => {
     expect(machine.state.queueNames('locks', '')).toEqual([]);
   });
 
-  it.each([BEHAVIOURS.leavesWithBothKeys, CURRENT_BEHAVIOUR])(
-    'is removed with our own key under behaviour %i',
-    (behaviour) => {
-      const machine = machineWithLeases();
-      machine.behaviour = behaviour;
-      const own = put(padded('x', 1), '', { leaseId: lease(1) });
-      machine.run(enter('x', 2), foreign(1), enter('y', 1), own);
-      expect(machine.do(enter('x', 1))).toMatchObject({ type: 'queued', position: 1, createRevision: 3 });
-      expect(machine.do(leave('x', 1))).toMatchObject({ left: true });
-      expect(machine.state.queue('locks', 'x')).toMatchObject([{ leaseId: lease(2) }]);
-      machine.run(own, foreign(1), enter('x', 3), leave('x', 2));
-      expect(machine.run(evict('x')).grants).toMatchObject([{ leaseId: lease(3) }]);
-    },
-  );
-
-  it('is a separate queue entry from our own key of the same lease under an older behaviour', () => {
+  it.each([BEHAVIOURS.base, CURRENT_BEHAVIOUR])('is removed with our own key under behaviour %i', (behaviour) => {
     const machine = machineWithLeases();
-    machine.behaviour = BEHAVIOURS.limitedAnswers;
-    machine.run(foreign(1), put(padded('x', 1), '', { leaseId: lease(1) }), enter('x', 2));
-    expect(machine.run(leave('x', 1)).grants).toMatchObject([{ leaseId: lease(1) }]);
+    machine.behaviour = behaviour;
+    const own = put(padded('x', 1), '', { leaseId: lease(1) });
+    machine.run(enter('x', 2), foreign(1), enter('y', 1), own);
+    expect(machine.do(enter('x', 1))).toMatchObject({ type: 'queued', position: 1, createRevision: 3 });
+    expect(machine.do(leave('x', 1))).toMatchObject({ left: true });
+    expect(machine.state.queue('locks', 'x')).toMatchObject([{ leaseId: lease(2) }]);
+    machine.run(own, foreign(1), enter('x', 3), leave('x', 2));
+    expect(machine.run(evict('x')).grants).toMatchObject([{ leaseId: lease(3) }]);
   });
 
   it('is in no queue without its own lease, and leaves it when it is detached', () => {

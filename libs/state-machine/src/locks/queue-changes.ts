@@ -1,6 +1,5 @@
 import type { Steps } from '@latchkey/scheduler/steps';
 import { commitRevision, type ApplyContext } from '../apply/apply-context.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
 import type { CommandOf } from '../commands.js';
 import { key } from '../ids.js';
 import { invariant } from '../invariant.js';
@@ -83,7 +82,8 @@ function deleteKeysOf(context: ApplyContext, entry: QueueEntry): void {
     for (const { record } of entry.request.entries) keySpace.delete(record.key, context.proposedAtMs);
     return;
   }
-  const other = context.behaviour >= BEHAVIOURS.leavesWithBothKeys ? queues.otherSpellingOf(entry) : null;
+  // A lease can be in a queue twice: with and without leading zeros in the key's lease id.
+  const other = queues.otherSpellingOf(entry);
   keySpace.delete(entry.record.key, context.proposedAtMs);
   if (other !== null) keySpace.delete(other.record.key, context.proposedAtMs);
 }

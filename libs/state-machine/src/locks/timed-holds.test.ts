@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import { AttachedKeys, NewClusterRows } from '../checkpoint/new-cluster-rows.js';
 import { raiseRevisions } from '../checkpoint/raise-revisions.js';
 import { versionOfCommand } from '../command-table.js';

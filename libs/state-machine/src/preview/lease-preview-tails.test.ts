@@ -2,7 +2,7 @@ import { atOnce } from '@latchkey/scheduler/steps';
 import { describe, expect, it } from 'vitest';
 import { ADMIN_ROLE } from '../auth/command-types.js';
 import { encodeCommandBatch } from '../codec/command-batch-codec.js';
-import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import { CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import type { Command, CommandOrigin } from '../commands.js';
 import { SECTIONS } from '../rows/state-rows.js';
 import {

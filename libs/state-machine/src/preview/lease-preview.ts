@@ -1,5 +1,5 @@
 import type { Steps } from '@latchkey/scheduler/steps';
-import { isBehaviour } from '../behaviour-flags.js';
+import { isBehaviour } from '../migrations/behaviour-flags.js';
 import { decodeEntry } from '../codec/batch-group.js';
 import type { CommandOf, CommandOrigin } from '../commands.js';
 import type { LeaseId } from '../ids.js';

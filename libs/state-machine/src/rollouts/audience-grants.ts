@@ -2,7 +2,7 @@ import type { ApplyContext } from '../apply/apply-context.js';
 import type { StoredGrant } from '../auth/command-types.js';
 import type { Need } from '../auth/needs.js';
 import { rangesOf } from '../auth/permissions.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import { CONFIG_PREFIX } from '../config/command-types.js';
 import type { LeaseId } from '../ids.js';
 import { audienceBytes, type Audience } from './audience.js';
@@ -21,7 +21,7 @@ const EVERYTHING: readonly StoredGrant[] = [
  */
 export function audienceOf(context: ApplyContext, leaseId: LeaseId, prefixes: readonly string[]): Audience {
   const { actor, state } = context;
-  if (actor === null || actor.permissions.isAdmin || context.behaviour < BEHAVIOURS.plans) return null;
+  if (actor === null || actor.permissions.isAdmin || context.behaviour < SINCE.audiences) return null;
   const granted = actor.permissions.grants.filter(
     ({ permission, resource, name }) =>
       permission !== 'write' && (resource === 'config' || (resource === 'key' && !name.startsWith(CRON_PREFIX))),

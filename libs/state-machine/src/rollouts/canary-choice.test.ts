@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import { grant, revoke } from '../test-support/commands.js';
 import { joining, reading, starting } from '../test-support/fleet.js';
 import { RowStore } from '../test-support/row-store.js';

@@ -2,7 +2,7 @@
 // candidate changes its values, and it tests only its own service. Ties are broken by lease id, which is random but
 // equal on every node.
 import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { LeaseId } from '../ids.js';
 import { isCanary, type Participant, type RolloutPlan, type RolloutStage } from './rollout.js';
 import type { RunningRollout } from './rollouts.js';
@@ -27,7 +27,7 @@ export const identityOf = ({ auth }: ReplicatedState, leaseId: LeaseId): string 
  * run yet, so it would fail as a canary.
  */
 export const isReady = ({ state, behaviour }: ApplyContext, [leaseId, participant]: Entry): boolean =>
-  behaviour < BEHAVIOURS.plans ||
+  behaviour < SINCE.readyCanaries ||
   (participant.state !== 'asked' &&
     participant.readerIds.every((id) => state.readers.get(leaseId, id)?.revision !== 0));
 

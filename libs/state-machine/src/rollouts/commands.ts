@@ -1,6 +1,6 @@
 import { Unfinished } from '../apply/steps.js';
 import { ADMIN_ONLY, leaseNeed, readNeed, writeNeed } from '../auth/needs.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { ByteSink } from '../codec/byte-sink.js';
 import type { ByteSource } from '../codec/byte-source.js';
 import { decodeChoice, decodeFlag, decodeList, encodePresence, NAME_LENGTH, TEXT_LENGTH } from '../codec/fields.js';

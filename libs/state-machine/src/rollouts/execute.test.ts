@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { grant, lease, revoke } from '../test-support/commands.js';
 import { APP, joining, reading, starting } from '../test-support/fleet.js';

@@ -1,6 +1,6 @@
 import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import { isOverQuota } from '../cluster/quota.js';
 import type { CommandOf } from '../commands.js';
 import type { LeaseId } from '../ids.js';
@@ -33,7 +33,7 @@ export function executeReaderReport(context: ApplyContext, command: CommandOf<'r
     // A spread that is followed by fields takes longer than all the rest of a report.
     const reader = Object.assign({ leaseId, readerId }, report, reporterOf(context, leaseId, report));
     readers.set(reader);
-    for (const prefix of context.behaviour >= BEHAVIOURS.plans ? report.prefixes : []) {
+    for (const prefix of context.behaviour >= SINCE.lateJoiners ? report.prefixes : []) {
       const running = rollouts.running.get(prefix);
       if (running !== undefined) join(context, running, reader);
     }
@@ -52,7 +52,7 @@ export function executeReaderReport(context: ApplyContext, command: CommandOf<'r
 
 function reporterOf(context: ApplyContext, leaseId: LeaseId, { reason, prefixes }: ReaderReport): Reporter {
   const { actor, behaviour } = context;
-  if (actor === null || behaviour < BEHAVIOURS.plans) return NO_REPORTER;
+  if (actor === null || behaviour < SINCE.reporters) return NO_REPORTER;
   const { identity, credential } = actor;
   return { identity, credential, audience: reason === '' ? null : audienceOf(context, leaseId, prefixes) };
 }

@@ -2,7 +2,7 @@
 import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
 import { stepsOf, type Work } from '../apply/steps.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { Command } from '../commands.js';
 import { CONFIG_PREFIX, namespacePrefixOf } from '../config/command-types.js';
 import type { LeaseId } from '../ids.js';
@@ -46,7 +46,7 @@ export function* executeAndAbortConflicts(
   const isChange = outcome.type === 'configChanged' && outcome.count > 0;
   if (isChange && command.type === 'configSchema' && (command.step === 'activate' || command.step === 'remove'))
     abortCovered(context, command.prefix);
-  if (context.behaviour < BEHAVIOURS.plans || outcome.type === 'refused') return outcome;
+  if (context.behaviour < SINCE.commandInterruptions || outcome.type === 'refused') return outcome;
   // Deleting a key that exists only in a candidate emits no event, so check the command itself.
   const written = command.type === 'schemaChecked' ? command.command : command;
   if (written.type === 'delete') abortDeleted(context, written.range);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { grant, lease, revoke } from '../test-support/commands.js';
 import { joining, reading, starting } from '../test-support/fleet.js';

@@ -1,7 +1,7 @@
 // Handles instances that join or leave during a roll-out. Canaries shut down during a deploy, but also when a bad value
 // makes them exit. The difference is that a deploy brings new instances that keep running.
 import type { ApplyContext } from '../apply/apply-context.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { LeaseId } from '../ids.js';
 import { canariesOfStage, identityOf, isEligible, isReady, replacementOf, type Entry } from './canary-choice.js';
 import { namesOf } from './reader-view.js';
@@ -81,7 +81,7 @@ function replaceCanary(context: ApplyContext, running: RunningRollout, [leaseId,
   const giveUp = (): void =>
     abort(asCluster(context), running, { cause: 'instancesLeft', detail: `${closedCount}`, leaseId });
   let next: Entry | null;
-  if (context.behaviour < BEHAVIOURS.plans) {
+  if (context.behaviour < SINCE.vacancies) {
     next = isSuspect(counted) ? null : replacementOf(state, running, leaseId);
     if (isSuspect(counted) || (canaryCount === 0 && next === null)) return giveUp();
   } else {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR, type Behaviour } from '../migrations/behaviour-flags.js';
 import { versionOfCommand } from '../command-table.js';
 import type { Command } from '../commands.js';
 import { key } from '../ids.js';

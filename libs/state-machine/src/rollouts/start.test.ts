@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { SECRET_MARKER } from '../config/secret-values.js';
 import { grant, put, text } from '../test-support/commands.js';

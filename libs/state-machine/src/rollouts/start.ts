@@ -1,6 +1,6 @@
 import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import { refuseChange } from '../config/config-change.js';
 import { isSecretValue, SECRET_MARKER } from '../config/secret-values.js';
 import { key, revision, type LeaseId } from '../ids.js';
@@ -136,7 +136,7 @@ export function recordOf(
   const { prefix, plan, lock, author, comment, isPlan, isStrict } = start;
   const nowMs = Math.floor(proposedAtMs);
   const keys = [...candidate.keys()].slice(0, KEPT_KEYS);
-  const hasExtras = behaviour >= BEHAVIOURS.plans && !isPlan;
+  const hasExtras = behaviour >= SINCE.triedValues && !isPlan;
   return {
     ...NO_EXTRAS,
     ...(hasExtras && { isAuthenticated: actor !== null, tried: triedValues(state, prefix, keys, candidate) }),

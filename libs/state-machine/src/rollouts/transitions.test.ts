@@ -2,7 +2,7 @@ import { atOnce } from '@latchkey/scheduler/steps';
 import { describe, expect, it } from 'vitest';
 import type { ApplyContext } from '../apply/apply-context.js';
 import { UNPACED } from '../apply/steps.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { key } from '../ids.js';
 import { del, delPrefix, enter, grant, lease, leave, put, revoke } from '../test-support/commands.js';

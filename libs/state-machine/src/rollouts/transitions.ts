@@ -2,7 +2,7 @@ import type { Steps } from '@latchkey/scheduler/steps';
 import type { ApplyContext } from '../apply/apply-context.js';
 import { audit, formatDetailList, SETTING_KEY } from '../auth/audit-trail.js';
 import { CLUSTER_IDENTITY } from '../auth/command-types.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import { isHeld, writeSettings } from '../config/config-change.js';
 import { withdrawCandidateSchemas } from '../config/schema-guard.js';
 import type { LeaseId } from '../ids.js';
@@ -54,9 +54,8 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
   const { phase, stage, plan, isPlan, isStrict } = running.rollout;
   if (phase === 'stage') return enterPhase(context, running, { phase: 'bake' });
   const next = plan.stages[stage];
-  const hasPlans = context.behaviour >= BEHAVIOURS.plans;
   // Findings are computed again before the promotion, because a deploy may have changed the validators.
-  if (hasPlans && (phase === 'check' || next === undefined)) {
+  if (context.behaviour >= SINCE.findings && (phase === 'check' || next === undefined)) {
     const findings = yield* fleetFindings(context, running);
     context.state.rollouts.update(running, { findings });
     if (isPlan) return endPlan(context, running);
@@ -64,7 +63,9 @@ export function* advance(context: ApplyContext, running: RunningRollout): Steps<
     const detail = isStrict ? yield* overriddenKey(context, running) : undefined;
     if (detail !== undefined) return abort(asCluster(context), running, { cause: 'overwritten', detail });
   }
-  const untried = hasPlans && next === undefined && stage > 0 ? untriedIdentities(context, running) : [];
+  const isLastStage = next === undefined && stage > 0;
+  const untried =
+    isLastStage && context.behaviour >= SINCE.canaryPerIdentity ? untriedIdentities(context, running) : [];
   if (next === undefined && untried.length === 0) return yield* promote(asCluster(context), running);
   // If there is no next stage, repeat the last one for the identities that have had no canary.
   const fresh = next && { stage: stage + 1, closedCount: 0, renewedCount: 0, relapseCount: 0 };
@@ -115,7 +116,8 @@ export function abort(
 ): undefined {
   const { instances, rollouts, hash } = context.state;
   // When a vacancy causes the abort, the canary's session has already ended.
-  const lastKnown = (id: LeaseId) => (context.behaviour >= BEHAVIOURS.plans ? instances.reader.lastKnown(id) : null);
+  const lastKnown = (id: LeaseId) =>
+    context.behaviour >= SINCE.endedInstanceNames ? instances.reader.lastKnown(id) : null;
   const { name = '', host = '', pid = 0 } = (leaseId && (instances.get(leaseId) ?? lastKnown(leaseId))) ?? {};
   const instance = leaseId === undefined ? null : { leaseId, name, host, pid };
   rollouts.end(running, { ...phaseChange(context, running, 'aborted'), abort: { cause, detail, instance } });

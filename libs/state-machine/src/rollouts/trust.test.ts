@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { StoredGrant } from '../auth/command-types.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import { grant, lease, revoke } from '../test-support/commands.js';
 import { APP, joining, reading, starting } from '../test-support/fleet.js';
 import { issue, revokeToken, role } from '../test-support/secured-machine.js';

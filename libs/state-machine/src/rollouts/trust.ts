@@ -2,7 +2,7 @@
 // token does not change its identity's rights.
 import type { ApplyContext } from '../apply/apply-context.js';
 import type { Actor, AuthReader } from '../auth/auth-state.js';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { LeaseId } from '../ids.js';
 import { prefixRange } from '../mvcc/key-range.js';
 import { rangesOfPath } from './reader-view.js';
@@ -29,7 +29,7 @@ export function mayStillRead(auth: AuthReader, { leaseId, credential, prefixes, 
 }
 
 export const takesPart = ({ state, behaviour, proposedAtMs }: ApplyContext, reader: Reader): boolean =>
-  behaviour < BEHAVIOURS.plans || mayStillRead(state.auth, reader, proposedAtMs);
+  behaviour < SINCE.authorizedParticipants || mayStillRead(state.auth, reader, proposedAtMs);
 
 const readersOf = ({ state }: ApplyContext, { participants }: RunningRollout, leaseId: LeaseId): readonly Reader[] =>
   participants.get(leaseId)?.readerIds.flatMap((readerId) => state.readers.get(leaseId, readerId) ?? []) ?? [];

@@ -1,4 +1,4 @@
-import { CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import { CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import { ROW_FORMAT_WITH_GAPS, SECTIONS, type StateRow } from './state-rows.js';
 
 const KNOWN_SECTIONS: ReadonlySet<number> = new Set(Object.values(SECTIONS));

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BEHAVIOURS } from '../behaviour-flags.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { rowValue } from '../config/config-rows.js';
 import { SECRET_MARKER } from '../config/secret-marker.js';

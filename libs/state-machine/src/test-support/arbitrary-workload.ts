@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR } from '../behaviour-flags.js';
+import { BEHAVIOURS, CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { MAX_TRANSACTION_OPERATIONS } from '../limits.js';
 import type { ApplyResult } from '../state-machine-api.js';
@@ -10,7 +10,7 @@ import type { TestMachine } from './test-machine.js';
 /** One step of a generated workload: an entry of any origin, an entry without a command, or a checkpoint (`take`). */
 export type WorkloadStep =
   | { readonly type: 'plain'; readonly commands: readonly Command[] }
-  /** Commands proposed under `BEHAVIOURS.first`. */
+  /** Commands proposed under `BEHAVIOURS.base`. */
   | { readonly type: 'old'; readonly commands: readonly Command[] }
   | {
       readonly type: 'session';
@@ -102,7 +102,7 @@ export function applyStep(machine: TestMachine, step: WorkloadStep): ApplyResult
     case 'plain':
       return machine.run(...step.commands);
     case 'old': {
-      machine.behaviour = BEHAVIOURS.first;
+      machine.behaviour = BEHAVIOURS.base;
       const result = machine.run(...step.commands);
       machine.behaviour = CURRENT_BEHAVIOUR;
       return result;

@@ -1,4 +1,4 @@
-import { CURRENT_BEHAVIOUR, type Behaviour } from '../behaviour-flags.js';
+import { CURRENT_BEHAVIOUR, type Behaviour } from '../migrations/behaviour-flags.js';
 import { encodeCommandBatch } from '../codec/command-batch-codec.js';
 import type { Command, CommandOrigin } from '../commands.js';
 import type { Outcome } from '../outcomes.js';

@@ -3,31 +3,19 @@
  * was proposed under. Old behaviours stay supported for as long as a log may contain them: a node that replays an old
  * log must reach the same state as the nodes that first applied it.
  *
- * To change the format or the rules, add a number with its reason, and branch on it where the code differs.
+ * To change the format or the rules, add a number with its reason. Where the code differs, branch on a rule of
+ * `rules.ts`.
  *
  * The same numbers are cluster versions. A build treats a batch with an unknown number as malformed and would diverge,
  * so nodes propose under the replicated cluster version, which rises only when every member supports it
  * (docs/operate/upgrading.md).
  */
 export const BEHAVIOURS = {
-  /** The semantics of etcd v3, but refuses writes that would make a lock's fencing token repeat or decrease. */
-  first: 1,
   /**
-   * Limits how much one command reads (`read-budget.ts`). Without the limit, one transaction can read all keys a
-   * thousand times and exhaust the memory of every node, and do so again at each replay of the log.
+   * Latchkey 0.1: the semantics of etcd v3, but refuses writes that would make a lock's fencing token repeat or
+   * decrease. No release has written a lower number.
    */
-  limitedReads: 2,
-  /**
-   * Limits the total size of the outcomes cached for all sessions (`Sessions.forgetLargest`). A small request can have
-   * an outcome of 16 MiB, and each session may cache that much. Without the limit, a hundred sessions produce a
-   * checkpoint of gigabytes, which a starting node must hold in memory.
-   */
-  limitedAnswers: 3,
-  /**
-   * A lease can be in a queue twice: with and without leading zeros in the key's lease id. Leaving removes both
-   * entries. Under earlier behaviours, the lease keeps the lock through the second entry after releasing it.
-   */
-  leavesWithBothKeys: 4,
+  base: 4,
   /** Latchkey 0.2: the replicated cluster version, the quota, and every command with a tag from 24 on. */
   clusterVersion: 5,
   /** Latchkey 0.3: instances, their reports on settings, and roll-outs. */
@@ -53,7 +41,7 @@ export type Behaviour = (typeof BEHAVIOURS)[keyof typeof BEHAVIOURS];
 export const CURRENT_BEHAVIOUR = BEHAVIOURS.jumps;
 
 /** The version of a cluster that has never raised it: that of Latchkey 0.1. */
-export const BASE_CLUSTER_VERSION = BEHAVIOURS.leavesWithBothKeys;
+export const BASE_CLUSTER_VERSION = BEHAVIOURS.base;
 
 export const isBehaviour = (number: number | undefined): number is Behaviour =>
-  number !== undefined && number >= BEHAVIOURS.first && number <= CURRENT_BEHAVIOUR;
+  number !== undefined && number >= BEHAVIOURS.base && number <= CURRENT_BEHAVIOUR;

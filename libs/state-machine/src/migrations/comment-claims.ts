@@ -4,8 +4,15 @@ import type { ReplicatedState } from '../apply/apply-context.js';
 import { CONFIG_PREFIX, namespacePrefixOf } from '../config/command-types.js';
 import { DEFAULT_KEPT_VERSIONS, type ConfigHistoryReader } from '../config/config-history.js';
 import type { SettingVersion } from '../config/setting-version.js';
-import { copyOfBase, newClaim } from './claim-changes.js';
-import { isSameBytes, MIGRATED_STAMP, NO_HEAD, type Claim, type PendingClaims, type SyncRecord } from './claims.js';
+import { copyOfBase, newClaim } from '../sync/claim-changes.js';
+import {
+  isSameBytes,
+  MIGRATED_STAMP,
+  NO_HEAD,
+  type Claim,
+  type PendingClaims,
+  type SyncRecord,
+} from '../sync/claims.js';
 import { key as toKey } from '../ids.js';
 
 export const SYNC_MARK = '[sync ';
