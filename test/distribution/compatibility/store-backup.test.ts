@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { runCli } from '../../support/cli.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { awkwardDirectory } from '../../support/scratch.js';
-import { EMBEDDED_CLUSTERS, RELEASES, type Fixtures } from './fixture.js';
+import { EMBEDDED_CLUSTERS, POSTGRES_CLUSTERS, type Fixtures } from './fixture.js';
 
 async function expectWholeBackup({ expected }: Fixtures, store: string) {
   const file = join(awkwardDirectory(), 'backup');
@@ -31,7 +31,7 @@ describe('backup --from-store', () => {
   });
 
   describe('on Postgres', { tags: ['postgres'] }, () => {
-    it.each(RELEASES)('reads the database of $name', async (fixtures) => {
+    it.each(POSTGRES_CLUSTERS)('reads the database of $name', async (fixtures) => {
       const url = await createDatabase();
       await queryOnce(url, fixtures.text('n1.sql'));
       await expectWholeBackup(fixtures, `--database-url=${url}`);

@@ -7,7 +7,7 @@ import { STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
 import { isAtLeast } from '../releases.js';
 import { keyValueSettings } from './build-stores.js';
-import { EMBEDDED_CLUSTERS, KEY_VALUE_CLUSTERS, RELEASES, type Fixtures } from './fixture.js';
+import { EMBEDDED_CLUSTERS, KEY_VALUE_CLUSTERS, POSTGRES_CLUSTERS, type Fixtures } from './fixture.js';
 import { bearer, httpCall, type HttpAnswer } from './http-call.js';
 import { testResumedJobs } from './resumed-jobs.js';
 import { readViews, type ViewContents } from './sql-views.js';
@@ -35,7 +35,7 @@ async function startOn(fixtures: Fixtures): Promise<ServerCluster> {
 
 export function testStoredData(isChosen: (fixtures: Fixtures) => boolean): void {
   describe('the current build on Postgres', { tags: ['postgres'] }, () => {
-    describe.each(RELEASES.filter(isChosen))('with the databases of $name', checkStores);
+    describe.each(POSTGRES_CLUSTERS.filter(isChosen))('with the databases of $name', checkStores);
   });
   describe.each([...EMBEDDED_CLUSTERS, ...KEY_VALUE_CLUSTERS].filter(isChosen))(
     'the current build on the files of $name',
@@ -129,7 +129,7 @@ function checkStores(fixtures: Fixtures): void {
       });
     });
 
-  if (isAtLeast(fixtures, '0.7.0')) testTimedHolds(fixtures, () => cluster.url('n2'));
+  if (isAtLeast(fixtures, '0.7.0') && !fixtures.isHeldBack) testTimedHolds(fixtures, () => cluster.url('n2'));
   if (isAtLeast(fixtures, '0.5.0')) testResumedJobs(fixtures, () => cluster.url('n2'));
 
   it('fails the comparison now that the data differs', async () => {

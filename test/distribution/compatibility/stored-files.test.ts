@@ -9,11 +9,11 @@ import { LastKnownGoodFile } from '../../../apps/sdk/src/config/live/last-known-
 import { run, start } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { RELEASES, RELEASES_SINCE_0_2, type Expected } from './fixture.js';
+import { POSTGRES_CLUSTERS, RELEASES_SINCE_0_2, type Expected } from './fixture.js';
 import { httpCall } from './http-call.js';
 import { shapeOf } from './shape.js';
 
-describe.each(RELEASES)('the files of $name', (release) => {
+describe.each(POSTGRES_CLUSTERS)('the files of $name', (release) => {
   const STATE = release.json<ClusterState>('cluster.json');
 
   it('cluster.json still names the processes that `up` must clean up', () => {

@@ -1,53 +1,65 @@
-import { describe, expect, it } from 'vitest';
+import { isDeepStrictEqual } from 'node:util';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { StateMachine } from '@latchkey/state-machine';
-import { commandOf, proposedAtMsOf } from '../../../libs/replica/src/proposals/proposal-envelope.js';
 import { decodeEntry } from '../../../libs/state-machine/src/codec/batch-group.js';
-import { decodeEntries } from '../../../libs/storage-postgres/src/codec/entries-codec.js';
+import { SINCE } from '../../../libs/state-machine/src/migrations/rules.js';
+import { readSource, typescriptFiles } from '../../repo/rules/source-files.js';
+import { clusterVersionOf } from '../releases.js';
 import type { StoredRows } from './capture/state-rows.js';
-import { RELEASE_0_4, RELEASES, RELEASES_SINCE_0_2 } from './fixture.js';
+import { Fixtures, LAST_RELEASE, POSTGRES_CLUSTERS, RELEASES_SINCE_0_2 } from './fixture.js';
+import { logOfDump, logOfScript, replay, type ReplayedState, type Replays } from './log-replay.js';
 
-const LOG_ROW = /^INSERT INTO latchkey\.log_segment_\d+ VALUES \((\d+), (\d+), (\d+), .*'\\x(\w+)'\);$/gm;
+const { stores, scripts } = LAST_RELEASE.json<Replays>('replays.json');
 
-const entriesOf = (dump: string) =>
-  [...dump.matchAll(LOG_ROW)].flatMap(([, first, last, term, hex = '']) =>
-    decodeEntries(Buffer.from(hex, 'hex'), {
-      firstIndex: Number(first),
-      firstTerm: Number(term),
-      count: Number(last) - Number(first) + 1,
-    }),
-  );
+const replayDump = (dump: string): ReplayedState => replay(new StateMachine(), logOfDump(dump));
+const replayScript = (commands: readonly string[]): ReplayedState => replay(new StateMachine(), logOfScript(commands));
 
-function replay(dump: string): { readonly revision: number; readonly stateHash: string } {
-  const machine = new StateMachine();
-  for (const entry of entriesOf(dump).toSorted((a, b) => a.index - b.index)) {
-    if (entry.type === 'command')
-      machine.apply({
-        index: entry.index,
-        term: entry.term,
-        proposedAtMs: proposedAtMsOf(entry.data),
-        command: commandOf(entry.data),
-      });
-    else machine.advance(entry.index, entry.term);
-  }
-  return { revision: machine.revision, stateHash: machine.stateHash };
-}
-
-// Nodes compare state hashes, so in a mixed cluster any difference here would be reported as a diverged node.
-describe.each(RELEASES)('the log of $name, applied by the current state machine', (release) => {
-  const { expected } = release;
-  it('gives the released revision and state hash', () => {
-    expect(replay(release.text('n1.sql'))).toEqual({ revision: expected.revision, stateHash: expected.stateHash });
+// Nodes compare state hashes and exchange rows, so in a mixed cluster any difference here would be a diverged node.
+describe.each(POSTGRES_CLUSTERS)('the log of $name, applied by the current state machine', (fixtures) => {
+  const { revision, stateHash } = fixtures.expected;
+  it(`gives the revision and state hash of its cluster, and the rows of ${LAST_RELEASE.name}`, () => {
+    expect(replayDump(fixtures.text('n1.sql'))).toEqual({ revision, stateHash, rows: stores[fixtures.name]?.rows });
   });
 
-  it('gives another hash when one stored value differs', () => {
+  it('gives another hash and other rows when one stored value differs', () => {
     const hex = (text: string): string => Buffer.from(text).toString('hex');
-    expect(replay(release.text('n1.sql').replace(hex('alive'), hex('alike'))).stateHash).not.toBe(expected.stateHash);
+    const changed = replayDump(fixtures.text('n1.sql').replace(hex('alive'), hex('alike')));
+    expect(changed.stateHash).not.toBe(stateHash);
+    expect(changed.rows).not.toEqual(stores[fixtures.name]?.rows);
+  });
+});
+
+describe('the scripted logs', () => {
+  it.each(Object.entries(scripts))(`give the state of ${LAST_RELEASE.name}: %s`, (_name, { commands, state }) => {
+    expect(replayScript(commands)).toEqual(state);
+  });
+
+  const shifts = Object.entries(SINCE)
+    .filter(([, since]) => since <= clusterVersionOf(LAST_RELEASE))
+    .flatMap(([rule, since]) => [since - 1, since + 1].map((moved) => ({ rule, since, moved })));
+
+  it.each(shifts)('show it if the rule $rule begins at $moved instead of $since', ({ rule, since, moved }) => {
+    Object.assign(SINCE, { [rule]: moved });
+    onTestFinished(() => void Object.assign(SINCE, { [rule]: since }));
+    const isUnnoticed = Object.values(scripts).every(({ commands, state }) =>
+      isDeepStrictEqual(replayScript(commands), state),
+    );
+    expect(isUnnoticed).toBe(false);
+  });
+
+  it('miss no branch, because each compares the behaviour with a rule of its own', () => {
+    const source = typescriptFiles()
+      .filter((path) => /^libs\/state-machine\/src\/(?!test-support|.*\.test\.ts)/.test(path))
+      .map(readSource)
+      .join('\n');
+    expect(source.match(/\bbehaviour (?:[<>]=?|[!=]==) (?!SINCE\.).*/g)).toBeNull();
+    expect(source.match(/(?<=\bSINCE\.)\w+/g)?.toSorted()).toEqual(Object.keys(SINCE).toSorted());
   });
 });
 
 it('has shared entries and plans in the log of 0.4.0', () => {
-  const entries = entriesOf(RELEASE_0_4.text('n1.sql')).flatMap((entry) =>
-    entry.type === 'command' ? [decodeEntry(commandOf(entry.data))] : [],
+  const entries = logOfDump(new Fixtures('0.4.0').text('n1.sql')).flatMap(({ command }) =>
+    command === null ? [] : [decodeEntry(command)],
   );
   expect(entries.filter((batches) => batches.length > 1).length).toBeGreaterThan(1);
   const commands = entries.flat().flatMap((batch) => batch?.commands);

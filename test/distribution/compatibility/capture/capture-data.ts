@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type * as Sdk from '@latchkey/sdk';
+import { BEHAVIOURS } from '../../../../libs/state-machine/src/migrations/behaviour-flags.js';
 import { waitFor } from '../../../support/wait-for.js';
 import type { StorePlace } from '../build-stores.js';
 import { bearer, httpCall, type HttpCall, type RecordedCall } from '../http-call.js';
@@ -128,11 +129,12 @@ async function alignCheckpoints(nodes: readonly RunningNode[]): Promise<void> {
 
 async function writeAll(phase: Phase, clients: Clients): Promise<HttpCall[]> {
   const reads = await writePhase(phase, clients);
+  const version = Number((await clients.http('GET', '/v1/status'))['clusterVersion']);
   // Together, because the tail must fit between two checkpoints.
   const [fleetReads] = await Promise.all([
     writeFleet(phase, clients),
     writePlans(phase, clients),
-    takeTimedLocks(phase, clients),
+    version >= BEHAVIOURS.timedLocks ? takeTimedLocks(phase, clients) : null,
     writeSharedEntries(phase, clients),
   ]);
   return [...reads, ...fleetReads];

@@ -7,8 +7,9 @@ import { gzipSync } from 'node:zlib';
 import { parse } from 'yaml';
 import type * as Sdk from '@latchkey/sdk';
 import type { ClusterState } from '../../../../apps/cli/src/supervisor/cluster-state.js';
-import { UpCluster } from '../../../support/launcher/up-cluster.js';
+import { UpCluster, type UpOptions } from '../../../support/launcher/up-cluster.js';
 import { waitFor } from '../../../support/wait-for.js';
+import { Fixtures, HELD_BACK_AT } from '../fixture.js';
 import { readChartSurface } from '../surface/chart-surface.js';
 import { readCliSurface } from '../surface/cli-surface.js';
 import { readMetricSurface } from '../surface/metric-surface.js';
@@ -17,6 +18,7 @@ import { captureData, isReady, START_TIMEOUT_MS, untilTailFits, type Files, type
 import { captureDamageMarkers } from './damage-markers.js';
 import { withKeyValueCluster } from './key-value-cluster.js';
 import { captureLastKnownGood } from './last-known-good.js';
+import { captureReplays } from './replays.js';
 import { captureSocketApi } from './socket-script.js';
 import { captureStandbyStore } from './standby-store.js';
 import { captureStateRows } from './state-rows.js';
@@ -26,6 +28,9 @@ const CLI = 'dist/cli/apps/cli/src/main.js';
 const PORT_FLAGS = ['--client-port', '9361', '--peer-port', '9461'];
 const MAX_PLAIN_BYTES = 20_000;
 const FILES_OF_UP = ['cluster.json', 'cluster.yaml', 'encryption-keys'];
+const ONE_NODE = { nodes: 1 };
+
+type Capture = (nodes: readonly RunningNode[]) => Promise<Files>;
 
 /** Returns the exit code. */
 export async function main([path]: readonly string[]): Promise<number> {
@@ -36,17 +41,29 @@ export async function main([path]: readonly string[]): Promise<number> {
   const release = resolve(path);
   const { version } = JSON.parse(readFileSync(join(release, 'package.json'), 'utf8')) as { version: string };
   const directory = fileURLToPath(new URL(`../fixtures/${version}`, import.meta.url));
-  if (existsSync(directory)) {
-    console.error(`${directory} exists, and the fixtures of a release never change`);
-    return 2;
-  }
   const sdk: typeof Sdk = await import(moduleUrl(release, 'sdk', 'index'));
-  const withData = (nodes: readonly RunningNode[]): Promise<Files> => captureData(sdk, join(release, CLI), nodes);
-  const standby = await withCluster(release, 'postgres', (nodes) => captureStandbyStore(release, sdk, nodes), 1);
+  // The fixtures of a release never change, so only missing parts are recorded.
+  if (!existsSync(directory)) await captureRelease(release, sdk, directory);
+  const heldAt = HELD_BACK_AT[version];
+  if (heldAt !== undefined && !existsSync(join(directory, 'held-back'))) {
+    const variables = { LATCHKEY_MAX_CLUSTER_VERSION: String(heldAt) };
+    const capture: Capture = (nodes) => captureData(sdk, join(release, CLI), nodes);
+    const files = await untilTailFits(() => withCluster(release, 'postgres', capture, { variables }));
+    save(join(directory, 'held-back'), files);
+  }
+  if (!new Fixtures(version).has('replays.json'))
+    save(directory, { 'replays.json': captureReplays(await import(libraryUrl(release, 'state-machine'))) });
+  console.log(`captured ${version} in ${directory}`);
+  return 0;
+}
+
+async function captureRelease(release: string, sdk: typeof Sdk, directory: string): Promise<void> {
+  const withData: Capture = (nodes) => captureData(sdk, join(release, CLI), nodes);
+  const standby = await withCluster(release, 'postgres', (nodes) => captureStandbyStore(release, sdk, nodes), ONE_NODE);
   const files = {
     ...(await untilTailFits(() => withCluster(release, 'postgres', withData))),
     ...(await withCluster(release, 'memory', (nodes) => captureServedSurface(sdk, nodes))),
-    ...(await withCluster(release, 'memory', captureSocketApi, 1)),
+    ...(await withCluster(release, 'memory', captureSocketApi, ONE_NODE)),
     ...(await captureStaticSurface(release)),
     'state-rows.json': captureStateRows(await import(libraryUrl(release, 'state-machine'))),
   };
@@ -57,14 +74,12 @@ export async function main([path]: readonly string[]): Promise<number> {
   const { 'cluster.backup': _alsoTheSame, ...keyValue } = await untilTailFits(() =>
     withKeyValueCluster(release, (nodes) => captureData(sdk, join(release, CLI), nodes, 'small')),
   );
-  const damage = await withCluster(release, 'postgres', (nodes) => captureDamageMarkers(release, nodes), 1);
+  const damage = await withCluster(release, 'postgres', (nodes) => captureDamageMarkers(release, nodes), ONE_NODE);
   save(directory, files);
   save(join(directory, 'standby'), standby);
   save(join(directory, 'embedded'), embedded);
   save(join(directory, 'key-value'), keyValue);
   save(join(directory, 'damage'), damage);
-  console.log(`captured ${version} in ${directory}`);
-  return 0;
 }
 
 function save(directory: string, files: Files): void {
@@ -111,8 +126,8 @@ async function captureServedSurface(sdk: typeof Sdk, nodes: readonly RunningNode
 async function withCluster(
   release: string,
   storage: string,
-  capture: (nodes: readonly RunningNode[]) => Promise<Files>,
-  size = 3,
+  capture: Capture,
+  options: Pick<UpOptions, 'nodes' | 'variables'> = {},
 ): Promise<Files> {
   const data = mkdtempSync(join(tmpdir(), 'latchkey-capture-'));
   // Under root, Postgres runs as another user.
@@ -121,7 +136,7 @@ async function withCluster(
     cliEntry: join(release, CLI),
     data,
     storage,
-    nodes: size,
+    ...options,
     flags: PORT_FLAGS,
     stderr: 'inherit',
   });
