@@ -20,7 +20,7 @@ const isNamed = (part: string): boolean => process.argv.slice(2).some((argument)
 
 /** These tests need a cluster, so they run only when the command line names their folder. */
 const KUBERNETES = 'test/distribution/kubernetes';
-/** These tests need the builds of releases, which other tests should not wait for. */
+/** These tests need the build of the previous release, which other tests should not wait for. */
 const UPGRADE = 'test/distribution/upgrade/';
 const files = findTestFiles(source('.')).filter((path) => !path.startsWith(KUBERNETES) || isNamed(KUBERNETES));
 
@@ -33,12 +33,12 @@ function projectsOf(kind: Kind, testTimeout: number): ViteUserConfig[] {
       );
       const name = `${kind}${isUpgrade ? '-upgrade' : ''}${isolate ? '-isolated' : ''}`;
       const globalSetup = isUpgrade ? [`${UPGRADE}released-build.ts`] : [];
-      return include.length === 0 ? [] : project(kind, { name, include, isolate, globalSetup, testTimeout });
+      return include.length === 0 ? [] : project({ name, include, isolate, globalSetup, testTimeout });
     }),
   );
 }
 
-function project(kind: Kind, options: TestUserConfig): ViteUserConfig {
+function project(options: TestUserConfig): ViteUserConfig {
   return {
     plugins: [mutationPlugin(), plainExports()],
     resolve: {
@@ -56,7 +56,6 @@ function project(kind: Kind, options: TestUserConfig): ViteUserConfig {
       env: {
         NODE_EXTRA_CA_CERTS: '',
         NPM_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
-        TEST_KIND: kind,
         // A project does not inherit the mode.
         RECORD_RELEASES: isNamed('--mode=record') ? '1' : '',
         // Released and unbundled SDKs load this add-on in their heartbeat thread. Ending a thread during that load aborts the process.

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { CHART } from '../helm/chart.js';
+import { COMMITS } from '../releases.js';
 import { execute, imageValues, type Release, setting, useRelease } from './release.js';
 
 const EMBEDDED = '--set=storage.type=embedded';
@@ -158,21 +159,19 @@ describe('with too few machines', () => {
   });
 });
 
-describe.each([
-  ['0.3.0', 'b8a67b63', 'TEST_IMAGE_0_3', 'deployment/latchkey-rollout'],
-  ['0.2.0', '5d110d5', 'TEST_IMAGE_0_2', 'statefulset/latchkey'],
-])('from the chart %s', (_version, commit, image, documentedWait) => {
+describe('from the chart of the previous release', () => {
+  const commit = Object.values(COMMITS).at(-1) ?? '';
   const release = useRelease();
 
   it('upgrades, and the wait of that release ends when all pods are new', { tags: ['posix'] }, async () => {
     const directory = mkdtempSync(join(tmpdir(), 'latchkey-chart-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     await execute('sh', ['-c', 'git archive "$0:deploy/helm/latchkey" | tar -x -C "$1"', commit, directory]);
-    await release.helm('install', 'latchkey', directory, imageValues(setting(image)), EMBEDDED, SMALL);
+    await release.helm('install', 'latchkey', directory, imageValues(setting('TEST_PREVIOUS_IMAGE')), EMBEDDED, SMALL);
     await release.settled();
     await release.startClient();
     await release.upgrade(imageValues(setting('TEST_IMAGE')));
-    await release.kubectl('rollout', 'status', documentedWait);
+    await release.kubectl('rollout', 'status', 'deployment/latchkey-rollout');
     expect(await release.areCurrent()).toBe(true);
     await release.expectUndisturbed();
   });

@@ -1,17 +1,16 @@
+import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { z } from 'zod';
 import { VERSION } from '@latchkey/node-service';
-import type { Latchkey } from '@latchkey/sdk';
-import { runCli, start } from '../../support/cli.js';
+import { connect } from '@latchkey/sdk';
+import { CLI_ENTRY, runCli, start } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { httpCall } from '../compatibility/http-call.js';
 import { shapeOf } from '../compatibility/shape.js';
-import { isAtLeast } from '../releases.js';
-import { CURRENT_BUILD, type Build } from './program-builds.js';
-import type { Release } from './released-build.js';
+import { importReleasedSdk, RELEASE } from './released-build.js';
 
 const LEASE = '00000000000000aa';
 
@@ -31,17 +30,13 @@ const SCRIPT: readonly (readonly [string, number])[] = [
   ['config list shop', 0],
   ['config history shop/max --json', 0],
   ['lock job -- printenv LATCHKEY_FENCING_TOKEN', 0],
-  ['lock held --wait 0s -- echo never', 4],
+  ['lock held --wait-timeout 0s -- echo never', 4],
   ['locks held --json', 0],
   [`lease revoke ${LEASE}`, 0],
   ['locks held', 0],
-];
-
-/** One instance reads `fleet/limits`, and accepts only numbers. */
-const SCRIPT_SINCE_0_3: typeof SCRIPT = [
-  ...SCRIPT,
-  ['config set fleet/limits/max 1 --check', 0],
-  ['config set fleet/limits/max many --check', 10],
+  // One instance reads `fleet/limits`, and accepts only numbers.
+  ['config set fleet/limits/max 1 --if-accepted', 0],
+  ['config set fleet/limits/max many --if-accepted', 10],
   ['config set fleet/limits/max 2 --rollout 100% --bake 0s', 0],
   ['config set fleet/limits/max many --wait', 11],
   ['config undo fleet --wait', 0],
@@ -55,39 +50,57 @@ const SCRIPT_SINCE_0_3: typeof SCRIPT = [
 ];
 
 /** Of these commands, the first event counts. */
-const STREAMS = ['config watch shop --from-revision 8', 'kv watch app/a --key --from-revision 5', 'elect scheduler me'];
+const STREAMS = [
+  'config watch shop --from-revision 8',
+  'kv watch app/a --exact --from-revision 5',
+  'elect scheduler me',
+];
 /** Of these, only the fields count. */
 const SHAPES = ['status', 'member list', 'lease grant 30s', 'backup FILE'];
 
 /** The output of each command line. */
-export type Transcript = Record<string, object>;
+type Transcript = Record<string, object>;
+/** Which build plays each part. */
+type Cast = Readonly<Record<'node' | 'cli' | 'instance', 'released' | 'current'>>;
 
-export const scriptOf = (release: Release): typeof SCRIPT => (isAtLeast(release, '0.3.0') ? SCRIPT_SINCE_0_3 : SCRIPT);
+/** What the released CLI printed on the released node. */
+export const RECORD: URL = new URL(`records/cli-${RELEASE.version}.json`, import.meta.url);
+
+/** Added fields pass. */
+export function expectRecordedOutput(transcript: Transcript): void {
+  const recorded = JSON.parse(readFileSync(RECORD, 'utf8')) as Transcript;
+  expect(Object.keys(transcript), 'the script has changed; run npm run record:releases').toEqual(Object.keys(recorded));
+  expect(transcript).toMatchObject(recorded);
+}
 
 /** Runs the script on a new node, and checks the exit codes. */
-export async function playCliScript(script: typeof SCRIPT, build: Build): Promise<Transcript> {
+export async function playCliScript(cast: Cast): Promise<Transcript> {
+  const cli = cast.cli === 'released' ? RELEASE.cli : CLI_ENTRY;
+  const [sdk, version] =
+    cast.instance === 'released' ? [await importReleasedSdk(), RELEASE.version] : [{ connect }, VERSION];
   await using cluster = await ServerCluster.prepare({ size: 1, storage: 'memory' });
-  cluster.startNode('n1', build.node);
+  cluster.startNode('n1', cast.node === 'released' ? { entry: RELEASE.server } : {});
   const url = cluster.url(await cluster.leader());
   await httpCall(url, { method: 'POST', path: '/v1/leases', body: { id: LEASE, ttlMs: 3_600_000 } });
   await httpCall(url, { method: 'POST', path: '/v1/locks/held/acquire', body: { lease: LEASE } });
-  await using _instance = script === SCRIPT ? null : await startInstance(build, url);
+  await using instance = await sdk.connect({ endpoints: [url], clientName: 'orders', sessionTtlMs: 60_000 });
+  await instance.config('fleet').live('limits', { validate: z.object({ max: z.int().optional() }) });
 
   const outputOf = async (args: readonly string[], exitCode = 0): Promise<string> => {
-    const { code, stdout, stderr } = await runCli([url], args, build.cli);
+    const { code, stdout, stderr } = await runCli([url], args, cli);
     expect(code, `${args.join(' ')}: ${stderr}`).toBe(exitCode);
     return stdout;
   };
   const transcript: Transcript = {};
-  for (const [position, [line, exitCode]] of script.entries()) {
+  for (const [position, [line, exitCode]] of SCRIPT.entries()) {
     const stdout = await outputOf(line.split(' '), exitCode);
     transcript[`${position + 1}. ${line}`] = line.includes('--json')
-      ? portableJson(stdout, build)
+      ? portableJson(stdout, version)
       : { stdout: withoutTimes(stdout) };
   }
   for (const line of STREAMS) {
-    const program = start([...line.split(' '), '--json', '--endpoints', url], {}, build.cli);
-    transcript[line] = portableJson(await program.nextLine(), build);
+    const program = start([...line.split(' '), '--json', '--endpoints', url], {}, cli);
+    transcript[line] = portableJson(await program.nextLine(), version);
     await program.stop('SIGKILL');
   }
   for (const line of SHAPES) {
@@ -97,15 +110,8 @@ export async function playCliScript(script: typeof SCRIPT, build: Build): Promis
   return transcript;
 }
 
-async function startInstance({ sdk }: Build, url: string): Promise<Latchkey> {
-  const instance = await sdk.connect({ endpoints: [url], clientName: 'orders', sessionTtlMs: 60_000 });
-  await instance.config('fleet').live('limits', { validate: z.object({ max: z.int().optional() }) });
-  return instance;
-}
-
 /** Replaces what describes the instance's process, but only where the value is right. */
-function portableJson(output: string, build: Build): object {
-  const version = build === CURRENT_BUILD ? VERSION : build.version;
+function portableJson(output: string, version: string): object {
   const own: Record<string, unknown> = { host: hostname(), pid: process.pid, version };
   const text = withoutTimes(output.replaceAll(`(${hostname()}, pid ${process.pid})`, '(<host>, pid <pid>)'));
   return JSON.parse(text, (name, value: unknown) => (own[name] === value ? `<${name}>` : value)) as object;

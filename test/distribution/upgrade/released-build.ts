@@ -4,83 +4,39 @@ import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as Sdk from '@latchkey/sdk';
-import type { TestProject } from 'vitest/node';
-import { COMMITS, isPrevious, seriesOf, VERSIONS } from '../releases.js';
+import { COMMITS } from '../releases.js';
 
 const REPOSITORY = fileURLToPath(new URL('../../..', import.meta.url));
 const CACHE = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'latchkey');
 
-export type Release = Readonly<Record<'version' | 'commit' | 'variable' | 'root' | 'server' | 'cli' | 'sdk', string>>;
+const [version = '', commit = ''] = Object.entries(COMMITS).at(-1) ?? [];
+const root = resolve(process.env['RELEASED_BUILD'] || join(CACHE, `release-${commit.slice(0, 12)}`));
 
-const isBuilt = (version: string, kind: string | undefined): boolean => kind !== 'system' || isPrevious({ version });
+/** The previous release, the only one whose programs are tested. Its build exists before any test in this folder starts. */
+export const RELEASE = {
+  version,
+  root,
+  server: join(root, 'dist/server/bundle/main.js'),
+  cli: join(root, 'dist/cli/apps/cli/src/main.js'),
+  sdk: join(root, 'dist/sdk/apps/sdk/src/index.js'),
+} as const;
 
-function releaseOf([version, commit]: readonly [string, string]): Release {
-  // Names a built checkout to use in place of the cache.
-  const variable = `RELEASED_BUILD_${seriesOf(version).replace('.', '_')}`;
-  const path = (file: string): string => {
-    // Otherwise the test would pass wherever an earlier run has left that build in the cache.
-    if (!isBuilt(version, process.env['TEST_KIND']))
-      throw new Error(`the gate does not build ${version}; use a *.release.test.ts`);
-    return resolve(process.env[variable] || join(CACHE, `release-${commit.slice(0, 12)}`), file);
-  };
-  return {
-    version,
-    commit,
-    variable,
-    get root() {
-      return path('.');
-    },
-    get server() {
-      return path('dist/server/bundle/main.js');
-    },
-    get cli() {
-      return path('dist/cli/apps/cli/src/main.js');
-    },
-    get sdk() {
-      return path('dist/sdk/apps/sdk/src/index.js');
-    },
-  };
+/** @param path below the root of the release's checkout */
+export function importReleased<Module>(path: string): Promise<Module> {
+  return import(pathToFileURL(resolve(root, path)).href);
 }
-
-function named(version: string | undefined): Release {
-  const release = RELEASES.find((each) => each.version === version);
-  if (release === undefined) throw new Error(`${version} is not in the list of releases`);
-  return release;
-}
-
-/** Entry points of the released builds. They exist before any test in this folder starts. */
-export const RELEASES: readonly Release[] = Object.entries(COMMITS).map(releaseOf);
-export const PREVIOUS_RELEASE = named(VERSIONS.at(-1));
-/** Only release tests may run these. */
-export const OLDER_RELEASES: readonly Release[] = RELEASES.slice(0, -1);
-export const RELEASE_0_1 = named('0.1.0');
-export const RELEASE_0_2 = named('0.2.0');
-export const RELEASE_0_3 = named('0.3.0');
-export const RELEASE_0_4 = named('0.4.0');
-export const RELEASE_0_5 = named('0.5.0');
-export const RELEASE_0_6 = named('0.6.0');
-export const RELEASE_0_7 = named('0.7.0');
-export const RELEASE_0_9 = named('0.9.0');
 
 /** Typed as the current SDK: call only what the release had. */
-export function importReleasedSdk({ sdk }: Release = RELEASE_0_1): Promise<typeof Sdk> {
-  return import(pathToFileURL(sdk).href);
-}
+export const importReleasedSdk = (): Promise<typeof Sdk> => importReleased(RELEASE.sdk);
 
-/** Vitest's global setup: builds each released commit with its own lock file, unless that build is cached. */
-export async function setup({ config }: TestProject): Promise<void> {
-  const builds = RELEASES.filter(({ version }) => isBuilt(version, config.env['TEST_KIND'])).map(build);
-  // If one fails, the others must still get to remove their drafts.
-  await Promise.allSettled(builds);
-  await Promise.all(builds);
-}
-
-async function build({ commit, variable, root, server, cli, sdk }: Release): Promise<void> {
-  const missing = [server, cli, sdk].find((entry) => !existsSync(entry));
+/** Vitest's global setup: builds the released commit with its own lock file, unless that build is cached. */
+export async function setup(): Promise<void> {
+  const missing = [RELEASE.server, RELEASE.cli, RELEASE.sdk].find((entry) => !existsSync(entry));
   if (missing === undefined) return;
-  if (process.env[variable]) throw new Error(`${variable} must name a built checkout, but ${missing} is missing`);
+  if (process.env['RELEASED_BUILD'])
+    throw new Error(`RELEASED_BUILD must name a built checkout, but ${missing} is missing`);
   if (spawnSync('git', ['cat-file', '-e', commit], { cwd: REPOSITORY }).status !== 0) {
-    throw new Error(`commit ${commit} is not in this clone; run git fetch --unshallow, or set ${variable}`);
+    throw new Error(`commit ${commit} is not in this clone; run git fetch --unshallow, or set RELEASED_BUILD`);
   }
   console.log(`Building the released commit in ${root}`);
   mkdirSync(dirname(root), { recursive: true });

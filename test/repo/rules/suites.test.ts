@@ -41,7 +41,7 @@ it('keeps stored data, released surfaces, an upgrade, kills, copies and a sweep 
     expect.arrayContaining([
       ...files.filter((path) => path.startsWith('test/distribution/compatibility/')).map(stemOf),
       'test/distribution/upgrade/differential/differential',
-      'test/distribution/upgrade/rolling/since-0-4',
+      'test/distribution/upgrade/rolling/postgres',
       'test/e2e/cluster/failover',
       'test/e2e/standby/copies/processes',
       'test/e2e/standby/takeovers',

@@ -1,13 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { scratchDirectory } from '../../../support/scratch.js';
+import { RELEASE } from '../released-build.js';
 import { Call, smaller, sourceOf } from './call.js';
 import { differencesOf, type Difference } from './differences.js';
 import { outcomeOf, type Outcome, type Settings } from './outcome.js';
 import { Scope } from './scope.js';
-import { alignRevisions, startSide, type Side } from './side.js';
-
-/** The versions of the two nodes, and of the SDK and CLI that call the newer one. */
-export type Builds = { readonly older: string; readonly newer: string; readonly client: string };
+import { alignRevisions, startSide, type Setup, type Side } from './side.js';
 
 export type Finding = Difference & {
   readonly call: Call;
@@ -20,20 +18,17 @@ export type Finding = Difference & {
 
 const LAST_CALL = new Call('finalState');
 
-/** Two builds that get the same calls. */
+/** The previous release and another side, which get the same calls. */
 export class Comparison implements AsyncDisposable {
   private runCount = 0;
   private readonly folder = scratchDirectory();
 
-  private constructor(
-    private readonly builds: Builds,
-    private readonly sides: readonly [Side, Side],
-  ) {}
+  private constructor(private readonly sides: readonly [Side, Side]) {}
 
-  static async start(builds: Builds): Promise<Comparison> {
-    const older = await startSide({ node: builds.older, client: builds.older });
+  static async start(newer: Setup): Promise<Comparison> {
+    const older = await startSide({ node: RELEASE, client: RELEASE });
     try {
-      return new Comparison(builds, [older, await startSide({ node: builds.newer, client: builds.client })]);
+      return new Comparison([older, await startSide(newer)]);
     } catch (error) {
       await older[Symbol.asyncDispose]();
       throw error;
@@ -72,8 +67,8 @@ export class Comparison implements AsyncDisposable {
     return [
       ...program.map((call) => `${sourceOf(call)};`),
       `// ${path.join(' > ')}`,
-      `//   ${this.builds.older}: ${sourceOf(older)}`,
-      `//   ${this.builds.newer}: ${sourceOf(newer)}`,
+      `//   ${RELEASE.version}: ${sourceOf(older)}`,
+      `//   this build: ${sourceOf(newer)}`,
     ].join('\n');
   }
 

@@ -1,19 +1,27 @@
 import { describe, expect, it } from 'vitest';
-import { PREVIOUS_RELEASE } from '../released-build.js';
+import { RELEASE } from '../released-build.js';
+import { Call } from './call.js';
+import { Comparison } from './comparison.js';
 import { THIS_BUILD } from './side.js';
 import { sweep } from './sweep.js';
 
 const SEEDS = 200;
 const SEEDS_WITH_OLDER_CLIENT = 40;
-const older = process.env['DIFFERENTIAL_OLDER'] || PREVIOUS_RELEASE.version;
-const newer = process.env['DIFFERENTIAL_NEWER'] || THIS_BUILD;
 
-describe(`generated programs, on ${older} and ${newer}`, () => {
+describe(`generated programs, on ${RELEASE.version} and this build`, () => {
   it('differ for the listed reasons, and for no other', async () => {
-    expect(await sweep({ older, newer, client: newer }, SEEDS), 'reasons that match nothing').toEqual([]);
+    expect(await sweep({ node: THIS_BUILD, client: THIS_BUILD }, SEEDS), 'reasons that match nothing').toEqual([]);
   });
 
   it('differ for no other reason if only the node is upgraded', async () => {
-    await sweep({ older, newer, client: older }, SEEDS_WITH_OLDER_CLIENT);
+    await sweep({ node: THIS_BUILD, client: RELEASE }, SEEDS_WITH_OLDER_CLIENT);
   });
+});
+
+it('finds a planted difference, and shrinks its program to the one call that shows it', async () => {
+  const settings = { LATCHKEY_QUOTA_BYTES: '100000' };
+  await using comparison = await Comparison.start({ node: RELEASE, client: RELEASE, settings });
+  const large = new Call('app.set', 'large', 'x'.repeat(200_000));
+  const [finding = expect.unreachable()] = await comparison.run([new Call('app.set', 'a', 1), large]);
+  expect((await comparison.shrink(finding, () => true)).program).toEqual([large]);
 });

@@ -108,7 +108,7 @@ export class Scope implements AsyncDisposable {
       histories: await Promise.all(histories),
       schemas: [await this.app.schemas(), await this.base.schemas()],
       keys: await this.kv.range({ prefix: this.run.id }),
-      locks: await this.side.clients[0].locks(this.run.id),
+      locks: await this.side.clients[0].listLocks(this.run.id),
     };
   };
 

@@ -4,12 +4,18 @@ import type * as Sdk from '@latchkey/sdk';
 import { newEncryptionKey } from '../../../../apps/cli/src/cluster/encryption-keys.js';
 import type * as Cli from '../../../../apps/cli/src/program.js';
 import { builtFile } from '../../../support/launcher/built-file.js';
+import type { Variables } from '../../../support/launcher/program.js';
 import { ServerCluster } from '../../../support/server-cluster.js';
-import { RELEASES } from '../released-build.js';
 
-export const THIS_BUILD = 'current';
-/** Oldest first. */
-export const VERSIONS: readonly string[] = [...RELEASES.map(({ version }) => version), THIS_BUILD];
+type Build = Readonly<Record<'server' | 'sdk' | 'cli', string>>;
+/** `settings` are those of the node. */
+export type Setup = { readonly node: Build; readonly client: Build; readonly settings?: Variables };
+
+export const THIS_BUILD: Build = {
+  server: builtFile('server/bundle/main.js'),
+  sdk: builtFile('sdk/apps/sdk/src/index.js'),
+  cli: builtFile('cli/apps/cli/src/main.js'),
+};
 
 /** A node of one build, with the SDK and the CLI of the same build or another. */
 export type Side = AsyncDisposable & {
@@ -19,19 +25,7 @@ export type Side = AsyncDisposable & {
   readonly clients: readonly [Sdk.Latchkey, Sdk.Latchkey];
 };
 
-function entriesOf(version: string): Readonly<Record<'server' | 'sdk' | 'cli', string>> {
-  if (!VERSIONS.includes(version)) throw new Error(`no build "${version}"; give one of ${VERSIONS.join(', ')}`);
-  return (
-    RELEASES.find((release) => release.version === version) ?? {
-      server: builtFile('server/bundle/main.js'),
-      sdk: builtFile('sdk/apps/sdk/src/index.js'),
-      cli: builtFile('cli/apps/cli/src/main.js'),
-    }
-  );
-}
-
-export async function startSide(versions: { readonly node: string; readonly client: string }): Promise<Side> {
-  const [node, client] = [entriesOf(versions.node), entriesOf(versions.client)];
+export async function startSide({ node, client, settings }: Setup): Promise<Side> {
   const sdk: typeof Sdk = await import(pathToFileURL(client.sdk).href);
   const cli: typeof Cli = await import(new URL('program.js', pathToFileURL(client.cli)).href);
   const cluster = await ServerCluster.prepare({ size: 1, storage: 'memory' });
@@ -48,7 +42,10 @@ export async function startSide(versions: { readonly node: string; readonly clie
     return made;
   };
   try {
-    cluster.startNode('n1', { entry: node.server, settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey('key') } });
+    cluster.startNode('n1', {
+      entry: node.server,
+      settings: { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey('key'), ...settings },
+    });
     await cluster.leader();
     const clients = [await connect(), await connect()] as const;
     return { url: cluster.url('n1'), sdk, cli, clients, [Symbol.asyncDispose]: stop };

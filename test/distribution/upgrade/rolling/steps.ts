@@ -17,8 +17,7 @@ export async function start(storage: 'postgres' | 'embedded', build: Build): Pro
   return cluster;
 }
 
-export const get = (cluster: ServerCluster, id: string, path: string): Promise<Response> =>
-  fetch(`${cluster.url(id)}${path}`);
+const get = (cluster: ServerCluster, id: string, path: string): Promise<Response> => fetch(`${cluster.url(id)}${path}`);
 
 export async function lead(cluster: ServerCluster, to: string): Promise<void> {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ to }) };

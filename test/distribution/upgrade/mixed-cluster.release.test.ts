@@ -1,0 +1,33 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { runDoctor } from '../../support/doctor.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+import { httpCall } from '../compatibility/http-call.js';
+import { RELEASE } from './released-build.js';
+import { lead } from './rolling/steps.js';
+
+const BODIES = [null, '', 'null', '{}', '{"ttlMs":1000}', '[]', '3', '"text"', 'a=b'];
+
+let cluster: ServerCluster;
+beforeAll(async () => {
+  cluster = await ServerCluster.prepare({ storage: 'memory' });
+  for (const id of cluster.ids) cluster.startNode(id, id === 'n1' ? { entry: RELEASE.server } : {});
+  await cluster.leader();
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+it('doctor warns of the different versions, and of nothing else', async () => {
+  await expect.poll(() => runDoctor(cluster.endpoints)).toEqual({ code: 1, found: ['warning versions n1 n2 n3'] });
+});
+
+it.each(['n1', 'n2'])('both builds accept the same keepalives while %s leads', async (leader) => {
+  await lead(cluster, leader);
+  const grant = { method: 'POST', path: '/v1/leases', body: { ttlMs: 120_000 } };
+  const path = `/v1/leases/${String((await httpCall(cluster.url(leader), grant)).body['id'])}/keepalive`;
+  for (const url of cluster.endpoints) {
+    const statuses = () =>
+      Promise.all(BODIES.map(async (body) => (await fetch(url + path, { method: 'PUT', body })).status));
+    // A follower may not have heard of the new leader yet.
+    await expect.poll(statuses).toEqual([200, 200, 200, 200, 400, 200, 200, 400, 400]);
+    expect((await httpCall(url, { method: 'PUT', path, body: { holding: [1] } })).body).toMatchObject({ lost: [1] });
+  }
+});

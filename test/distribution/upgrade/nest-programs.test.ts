@@ -1,3 +1,0 @@
-import { CURRENT, testPrograms } from './nest-programs-cases.js';
-
-testPrograms(CURRENT, CURRENT);

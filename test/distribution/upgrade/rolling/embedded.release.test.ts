@@ -1,0 +1,3 @@
+import { testRollingUpgrade } from './cluster-cases.js';
+
+testRollingUpgrade('embedded');

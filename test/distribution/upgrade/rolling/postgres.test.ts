@@ -1,0 +1,4 @@
+// @module-tag postgres
+import { testRollingUpgrade } from './cluster-cases.js';
+
+testRollingUpgrade('postgres');
