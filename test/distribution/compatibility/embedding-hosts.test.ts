@@ -1,4 +1,4 @@
-// Programs that pass on 0.5.0, and depend on more than the types promise.
+// Programs that pass on 1.0.0, and depend on more than the types promise.
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 import { builtFile } from '../../support/launcher/built-file.js';

@@ -60,9 +60,7 @@ export class Fixtures {
   }
 }
 
-export const RELEASE_0_1 = new Fixtures('0.1.0');
-export const RELEASE_0_2 = new Fixtures('0.2.0');
-/** Each has the public surface of its release, and the data of a cluster on Postgres. */
+/** Each has the data of a cluster on Postgres. */
 export const RELEASES: readonly Fixtures[] = VERSIONS.map((version) => new Fixtures(version));
 /** The only release whose public surface and replays are kept. */
 export const LAST_RELEASE = new Fixtures(VERSIONS.at(-1) ?? '');
@@ -72,7 +70,7 @@ export const POSTGRES_CLUSTERS: readonly Fixtures[] = [
   ...RELEASES,
   ...Object.keys(HELD_BACK_AT).map((version) => new Fixtures(`${version}/held-back`)),
 ];
-/** These also have the chart, the Socket.IO API, all entry points, state rows and last-known-good files. */
+/** These also have state rows and last-known-good files. */
 export const RELEASES_SINCE_0_2: readonly Fixtures[] = RELEASES.slice(1);
 /** The data of clusters on the embedded store. */
 export const EMBEDDED_CLUSTERS: readonly Fixtures[] = RELEASES_SINCE_0_2.map(

@@ -1,6 +1,7 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { ROOT } from '../../repo/rules/source-files.js';
-import { RELEASE_0_1, RELEASE_0_2, RELEASES_SINCE_0_2 } from './fixture.js';
+import { LAST_RELEASE } from './fixture.js';
+import { mismatches } from './intended-breaks.js';
 import { sdkBreaks, type PackageSurface } from './surface/sdk-breaks.js';
 import {
   emitDeclarations,
@@ -10,9 +11,44 @@ import {
   type EntryPoints,
 } from './surface/sdk-declarations.js';
 
-const RELEASED = RELEASE_0_1.text('sdk-declarations.txt');
-const PACKAGES = RELEASE_0_2.text('declarations.txt');
-const ENTRY_POINTS = RELEASE_0_2.json<EntryPoints>('entry-points.json');
+const PACKAGES = LAST_RELEASE.text('declarations.txt');
+const ENTRY_POINTS = LAST_RELEASE.json<EntryPoints>('entry-points.json');
+/** Declarations in the SDK's style, small enough to compile once for each kind of change. */
+const SAMPLE = `// @filename: apps/sdk/src/index.d.ts
+export { connect, LatchkeyError, guardFence } from './client.js';
+export { Lock } from './client.js';
+// @filename: apps/sdk/src/client.d.ts
+type ValueInput = string | Uint8Array;
+type ErrorInfo = { readonly cause?: unknown };
+type Events = { sessionLost: { readonly error: Error }; connected: { readonly endpoint: string } };
+type Waiter = { readonly lease: string; readonly waitedMs: number; };
+type Context = { readonly lock: Lock; };
+type ClientCore = { readonly id: string };
+export declare class Lock {
+  private core;
+  assertHeld(): void;
+}
+declare class Mutex {
+  private core;
+  acquire(): Promise<Lock>;
+  inspect(): Promise<{ readonly queue: readonly Waiter[] }>;
+  run(work: (context: Context) => unknown): Promise<unknown>;
+}
+declare class Latchkey {
+  private core;
+  constructor(core: ClientCore);
+  lock(name: string): Mutex;
+  put(value: ValueInput): { json<Value = unknown>(): Value; };
+  on<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): void;
+  close(): Promise<void>;
+}
+export declare class LatchkeyError extends Error {
+  readonly code: 'TIMEOUT' | 'LOCK_HELD' | 'CLIENT_CLOSED';
+  constructor(message: string, info?: ErrorInfo);
+}
+export declare function connect(options: { readonly endpoints: string[]; readonly clientName?: string; }): Latchkey;
+export declare function guardFence(token: number): void;
+`;
 
 const surfaceOf = (
   text: string,
@@ -20,29 +56,22 @@ const surfaceOf = (
 ): PackageSurface => ({ entryPoints, declarations: parseDeclarations(text) });
 
 function breaksAfterEdit(from: string, to: string): string[] {
-  expect(RELEASED).toContain(from);
-  return sdkBreaks(surfaceOf(RELEASED), surfaceOf(RELEASED.replaceAll(from, to)));
+  expect(SAMPLE).toContain(from);
+  return sdkBreaks(surfaceOf(SAMPLE), surfaceOf(SAMPLE.replaceAll(from, to)));
 }
 
 describe('the declarations of both packages', () => {
-  let current: PackageSurface;
-
-  beforeAll(() => {
+  it(`keep what ${LAST_RELEASE.name} declared`, () => {
     const entryPoints = readEntryPoints(ROOT);
-    current = { entryPoints, declarations: emitDeclarations(ROOT, entryPoints) };
+    const current = { entryPoints, declarations: emitDeclarations(ROOT, entryPoints) };
+    expect(mismatches('sdk', sdkBreaks(surfaceOf(PACKAGES, ENTRY_POINTS), current))).toEqual([]);
   });
 
-  it('keep everything that 0.1.0 declared', () => {
-    expect(sdkBreaks(surfaceOf(RELEASED), current)).toEqual([]);
-  });
-
-  it.each(RELEASES_SINCE_0_2)('keep everything that $name declared', (release) => {
-    const released = surfaceOf(release.text('declarations.txt'), release.json('entry-points.json'));
-    expect(sdkBreaks(released, current)).toEqual([]);
-  });
-
-  it.each(RELEASES_SINCE_0_2.slice(1))('can be imported by every specifier of $name', (release) => {
-    expect(readSubpaths(ROOT)).toEqual(expect.arrayContaining(release.json<string[]>('subpaths.json')));
+  it(`can be imported by every specifier of ${LAST_RELEASE.name}`, () => {
+    const current = readSubpaths(ROOT);
+    const lost = LAST_RELEASE.json<string[]>('subpaths.json').filter((specifier) => !current.includes(specifier));
+    const breaks = lost.map((specifier) => `${specifier}: removed`);
+    expect(mismatches('subpaths', breaks)).toEqual([]);
   });
 
   it('are compared for every entry point, and for what a plug-in must implement', () => {

@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { VERSION } from '@latchkey/node-service';
 import { Fixtures } from '../../distribution/compatibility/fixture.js';
@@ -7,6 +7,7 @@ import { FORMATS, isAtLeast, isLastOfItsFormats, isPrevious, seriesOf, VERSIONS 
 import { readSource, ROOT, typescriptFiles } from './source-files.js';
 
 const FIXTURES = join(ROOT, 'test/distribution/compatibility/fixtures');
+const LAST_ONLY = /\b(chart|cli|declarations|entry-points|metrics|openapi|replays|settings|socket-io|subpaths)\./;
 
 describe('the list of releases', () => {
   it('has every earlier version of the changelog, in order, each with its formats and fixtures', () => {
@@ -14,6 +15,12 @@ describe('the list of releases', () => {
     expect([...new Set([...VERSIONS, VERSION])]).toEqual([...new Set([...described.toReversed(), VERSION])]);
     expect(Object.keys(FORMATS)).toEqual(expect.arrayContaining(VERSIONS.map(seriesOf)));
     expect(new Set(readdirSync(FIXTURES))).toEqual(new Set(VERSIONS));
+  });
+
+  it('has the surface and the replays of the last release only', () => {
+    const files = readdirSync(FIXTURES, { recursive: true, encoding: 'utf8' }).filter((file) => LAST_ONLY.test(file));
+    expect(files.filter((file) => dirname(file) !== VERSIONS.at(-1))).toEqual([]);
+    expect(files).not.toEqual([]);
   });
 
   it('has no fixture with a path of the machine that captured it', () => {

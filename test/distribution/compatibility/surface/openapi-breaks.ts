@@ -18,10 +18,8 @@ export function openApiBreaks(released: OpenApiDocument, current: OpenApiDocumen
   return [...operationsOf(released)].flatMap(([route, before]) => {
     const after = operations.get(route);
     if (after === undefined) return [`${route}: removed`];
-    // Nest's default ids, which 0.1.0 had, contain the controller's name and were never stable.
-    const hasNewId = before.operationId !== after.operationId && before.operationId?.includes('Controller_') === false;
     return [
-      ...(hasNewId ? [`${route}: operation id changed`] : []),
+      ...(before.operationId === after.operationId ? [] : [`${route}: operation id changed`]),
       ...inputBreaks(route, requestOf(before), requestOf(after), { released, current }),
       ...responseBreaks(route, before, after, { released, current }),
     ];
