@@ -2,6 +2,7 @@ import { CLAIM_MUTANTS } from './claim-mutants.mjs';
 import { COPY_MUTANTS } from './copy-mutants.mjs';
 import { CRON_MUTANTS } from './cron-mutants.mjs';
 import { EMBEDDED_STORE_MUTANTS } from './embedded-store-mutants.mjs';
+import { FENCE_SAFETY_MUTANTS } from './fence-safety-mutants.mjs';
 import { FENCING_MUTANTS } from './fencing-mutants.mjs';
 import { SDK_MUTANTS } from './sdk-mutants.mjs';
 import { SHUTDOWN_MUTANTS } from './shutdown-mutants.mjs';
@@ -34,6 +35,7 @@ const LOG_STORE_TESTS = ['', '-damage', '-outages'].map(
  */
 export const MUTANTS = [
   ...FENCING_MUTANTS,
+  ...FENCE_SAFETY_MUTANTS,
   ...EMBEDDED_STORE_MUTANTS,
   ...SDK_MUTANTS,
   ...SLOW_NETWORK_MUTANTS,

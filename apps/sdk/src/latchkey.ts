@@ -30,7 +30,6 @@ import {
 } from './locks/lock-kinds.js';
 import { OnceRunner, type RunOnceContext, type RunOnceOptions } from './once/run-once.js';
 import { checked, CHECKED_LATER, oneOf, optionCheck } from './options/option-checks.js';
-import { warnOnce } from './options/option-warnings.js';
 import { PartitionGroup } from './partitions/partition-group.js';
 import type { PartitionOptions } from './partitions/partition-options.js';
 import { CONSISTENCY_RULES, consistencyField, type ConsistencyOptions } from './requests/read-consistency.js';
@@ -101,20 +100,6 @@ export class Latchkey implements AsyncDisposable {
    */
   timedLock(names: string | readonly string[], options: TimedLockOptions): TimedLockHandle {
     return new TimedLockHandle(this.core, names, options);
-  }
-
-  /**
-   * The `locks` of `listLocks`. Warns if the list is cut.
-   * @deprecated Use `listLocks`, whose result says whether the list is complete.
-   */
-  async locks(prefix = ''): Promise<readonly WireLock[]> {
-    const { locks, more } = await this.listLocks(prefix);
-    if (more === true)
-      warnOnce(
-        'LATCHKEY_LIST_TRUNCATED',
-        'locks() left out the locks beyond 10,000 or 3 MiB; use a longer prefix, or check `more` of listLocks()',
-      );
-    return locks;
   }
 
   /**

@@ -8,16 +8,15 @@ import { Inject, Injectable } from '@nestjs/common';
 import { DataSource } from 'typeorm';
 import { Transactional } from 'typeorm-transactional';
 
-// esbuild renames a parameter that hides this.
 export const id = () => process.pid;
 
 @Injectable()
 export class Orders {
   constructor(@Inject(DataSource) private readonly database: DataSource, @Inject(Latchkey) private readonly client: Latchkey) {}
 
-  @Locked('orders/:id', { waitMs: 0 })
+  @Locked('orders/:1', { waitMs: 0 })
   async charge(user: { id: string }, id: string) {
-    const held = await this.client.locks('orders/');
+    const { locks: held } = await this.client.listLocks('orders/');
     return held.find(({ holders }) => holders[0]?.fencingToken === currentLock().fencingToken)?.name;
   }
 

@@ -138,7 +138,6 @@ describe.each(Object.entries(BUILDS))('an application with its neighbours, built
       expect(response).toMatch(/is held by another caller.*LOCK_HELD|LOCK_HELD.*is held by another caller/);
       expect(response).not.toMatch(new RegExp(`${holders[0]?.lease}|\\b(${hostname()}|pid)\\b`));
     }
-    expect(replicas[0]?.program.stdout.includes(':id is taken to mean :1,')).toBe(build === 'esbuild');
   });
 
   it('promotes a setting only if Observables and Terminus agree', async () => {

@@ -110,7 +110,7 @@ describe('examples/nest-orders on two replicas and three nodes', () => {
       Promise.all([...replicas, ...replicas].map((replica) => post(replica, `/${id}/pay`))),
     );
     await expect
-      .poll(async () => (await admin.locks('orders/')).length, { ...PATIENCE, interval: 10 })
+      .poll(async () => (await admin.listLocks('orders/')).locks.length, { ...PATIENCE, interval: 10 })
       .toBeGreaterThan(0);
     await cluster.kill(leader);
     for (const responses of await Promise.all(payments))

@@ -22,7 +22,7 @@ import { Test } from '@nestjs/testing';
 @Injectable()
 class Orders extends EventEmitter {
   constructor(readonly client: Latchkey, @LiveConfig('shop') readonly settings: LiveConfig<{ max: number }>) { super(); }
-  @Locked('orders/:id') async holds(id: number) {
+  @Locked('orders/:0') async holds(id: number) {
     return (await this.client.lock('orders/' + id).inspect()).holders[0].fencingToken === currentLock().fencingToken;
   }
   @LeaderOnly('consumer') async consume() { this.emit('elected'); }

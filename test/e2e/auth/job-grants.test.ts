@@ -52,7 +52,7 @@ class Worker {
   @CronOnce(YEARLY, { name: "-it's $HOME" }) odd() {}
   @Partitioned('outbox', { count: 2 }) async send() {}
   @OnConfigChange(['base', 'shop']) changed() {}
-  @Locked(['orders/:id', 'ledger', ':id']) async charge(_id: string) {}
+  @Locked(['orders/:0', 'ledger', ':0']) async charge(_id: string) {}
 }
 const FEATURES = [{ namespace: 'shop' }, { namespace: 'db', reveal: true }];
 const SETTINGS = ['read config shop', 'reveal config db'];

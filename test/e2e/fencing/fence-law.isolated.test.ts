@@ -2,7 +2,7 @@
 import pg from 'pg';
 import { DataSource } from 'typeorm';
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { fencedWrite, fenceSql, isStaleFencingToken, StaleFencingTokenError, type SqlRunner } from '@latchkey/sdk';
+import { fencedWrite, fenceSql, isStaleFencingToken, StaleFencingTokenError } from '@latchkey/sdk';
 import { queryOnce } from '../../support/postgres.js';
 import { fence, FenceDatabase, insert, NOTE } from './fence-database.js';
 import { checkLaw, SOURCES, WRITES_TABLE_SQL } from './fence-law.mjs';
@@ -27,17 +27,6 @@ describe('a fenced write that reports success was fenced', () => {
     const outcomes = await checkLaw({ sdk, pg, DataSource, url: database.url, source, seed: SEED, numRuns: RUNS });
     expect(outcomes.resolved).toBeGreaterThan(0);
     expect(outcomes.stale).toBeGreaterThan(0);
-  });
-
-  it('after the time limit of an unused connection, even if the caller has a new token by then', async () => {
-    const pool = database.pool();
-    const reused = { ...fence(1) };
-    const write = fencedWrite(pool, reused, async (db: SqlRunner = pool) => {
-      await overtake();
-      reused.token = 3;
-      await insert(db, 'stale');
-    });
-    await expect(write).rejects.toThrow(/token 1 is older.*its writes may be stored/);
   });
 
   it("after the callback's own commit", async () => {

@@ -1,8 +1,8 @@
 // @module-tag postgres
 import { Client, Query, type PoolClient } from 'pg';
 import type { EntityManager } from 'typeorm';
-import { afterEach, beforeAll, beforeEach, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
-import { fencedWrite, fenceSql, guardFence, StaleFencingTokenError, type SqlRunner } from '@latchkey/sdk';
+import { afterEach, beforeAll, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { fencedWrite, guardFence, StaleFencingTokenError, type SqlRunner } from '@latchkey/sdk';
 import { warnOnce } from '../../../apps/sdk/src/options/option-warnings.js';
 import { queryOnce } from '../../support/postgres.js';
 import { fence, FenceDatabase, insert, NOTE } from './fence-database.js';
@@ -16,14 +16,11 @@ beforeEach(async () => {
   await database.clear();
 });
 afterEach(async () => {
-  vi.useRealTimers();
   expect(await database.sessions(`state LIKE 'idle in transaction%'`)).toBe(0);
 });
 
 const warnings = (): string[] => [...new Set(vi.mocked(warnOnce).mock.calls.map(([code]) => code))];
 const fail = (): Promise<never> => Promise.reject(new Error('planned'));
-/** Keeps the time limit of an unused connection from passing, so that it cannot be what ends a wait. */
-const holdTimeLimit = (): unknown => vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
 
 type Source = (size: number) => Promise<SqlRunner>;
 const POOLS: Record<string, Source> = {
@@ -35,10 +32,6 @@ const POOLS: Record<string, Source> = {
 const CONNECTIONS: Record<string, Source> = {
   'a pg client': () => database.client(),
   'a QueryRunner': async () => (await database.dataSource()).createQueryRunner(),
-  'an adapter that returns only rows': async () => {
-    const client = await database.client();
-    return { query: async (text, values) => (await client.query(text, values)).rows };
-  },
 };
 
 describe.each(Object.entries({ ...POOLS, ...CONNECTIONS }))('fencedWrite on %s', (_, source) => {
@@ -63,18 +56,6 @@ describe.each(Object.entries({ ...POOLS, ...CONNECTIONS }))('fencedWrite on %s',
     await expect(writeThen('SELECT 1 / 0')).rejects.toThrow('nothing was written');
     await expect(writeThen('ROLLBACK')).rejects.toThrow('was rolled back');
     expect(await database.notes()).toEqual([]);
-  });
-
-  it('only warns if a callback without a parameter rolls back', async () => {
-    const sql = await source(1);
-    const dryRun = async (...[client = sql]: SqlRunner[]): Promise<string> => {
-      await insert(client, 'tried');
-      await client.query('ROLLBACK');
-      return 'dry run';
-    };
-    expect(await fencedWrite(sql, fence(1), dryRun)).toBe('dry run');
-    expect(await database.notes()).toEqual([]);
-    expect(warnings()).toEqual(['LATCHKEY_FENCE_OUTSIDE_TRANSACTION']);
   });
 
   it('warns if the callback commits', async () => {
@@ -107,73 +88,13 @@ describe.each(Object.entries({ ...POOLS, ...CONNECTIONS }))('fencedWrite on %s',
     expect(await database.notes()).toEqual(['inner']);
   });
 
-  it('leaves a default parameter of the callback alone', async () => {
-    expect(await fencedWrite(await source(1), fence(1), (limit: number = 100) => Promise.resolve(limit))).toBe(100);
-    const flush = (_table: string, limit: number = 100): Promise<number> => Promise.resolve(limit);
-    expect(await fencedWrite(await source(1), fence(1), flush.bind(null, 'notes'))).toBe(100);
-  });
-});
-
-describe.each(Object.entries(POOLS))('fencedWrite on %s with a callback that declares no connection', (_, source) => {
-  it("does not roll back another request's insert", async () => {
-    const pool = await source(2);
-    await expect(fencedWrite(pool, fence(1), () => insert(pool, 'other').then(fail))).rejects.toThrow('planned');
-    expect(await database.notes()).toEqual(['other']);
-    expect(warnings()).toEqual(['LATCHKEY_FENCE_UNUSED_CONNECTION']);
-  });
-
-  it.each([1, 3])('writes through a pool of %i that the calls exhaust', async (size) => {
-    const pool = await source(size);
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] });
-    const notes = ['0', '1', '2', '3', '4', '5'];
-    const write = (note: string, n: number): Promise<unknown> =>
-      fencedWrite(pool, fence(7, `r${n % 2}`), () => insert(pool, note));
-    await Promise.all(notes.map(write));
-    await expect(fencedWrite(pool, fence(6, 'r0'), () => insert(pool, 'stale'))).rejects.toThrow(
-      StaleFencingTokenError,
-    );
-    expect(await database.notes()).toEqual(notes);
-  });
-
-  it('lets it check the same fence again', async () => {
-    const [pool, other] = [await source(3), await database.client()];
-    holdTimeLimit();
-    for (const sql of [pool, other]) await fencedWrite(pool, fence(1), () => guardFence(sql, fence(1)));
-    await fencedWrite(pool, fence(1), () => fencedWrite(pool, fence(1), () => insert(pool, 'nested')));
-    expect(await database.notes()).toEqual(['nested']);
-  });
-
-  it('keeps a later holder out, until the time limit', async () => {
-    const [pool, later] = [await source(3), await database.client()];
-    holdTimeLimit();
-    const write = fencedWrite(pool, fence(1), async () => {
-      const raised = later.query(fenceSql(fence(2)));
-      while ((await database.sessions(`wait_event_type = 'Lock'`)) === 0);
-      await insert(pool, 'fenced');
-      expect(await database.sessions(`wait_event_type = 'Lock'`)).toBe(1);
-      vi.advanceTimersByTime(2_000);
-      await raised;
-    });
-    await expect(write).rejects.toThrow(StaleFencingTokenError);
-  });
-
-  it('gives a wrapper a fenced transaction, also after the pool has needed the first', async () => {
-    const pool = await source(1);
-    const write = (before: () => Promise<unknown>, note: string, after?: () => Promise<never>): Promise<unknown> =>
-      fencedWrite(pool, fence(1), async (...args: [SqlRunner]) => {
-        await before();
-        return insert(args[0], note).then(after);
-      });
-    for (const [note, before] of [
-      ['early', () => Promise.resolve()],
-      ['late', () => pool.query('SELECT 1')],
-    ] as const) {
-      await write(before, note);
-      await expect(write(before, 'undone', fail)).rejects.toThrow('planned');
-    }
-    await expect(write(() => pool.query(fenceSql(fence(2))), 'stale')).rejects.toThrow(StaleFencingTokenError);
-    expect(await database.notes()).toEqual(['early', 'late']);
-    expect(warnings()).toEqual([]);
+  it('refuses a callback that declares no parameter, before any statement', async () => {
+    const sql = await source(1);
+    const write = (note: string, db: SqlRunner = sql): Promise<unknown> => insert(db, note);
+    const forms = [() => write('a'), (db = sql) => write('b', db), (...args: SqlRunner[]) => write('c', ...args)];
+    for (const form of [...forms, write.bind(null, 'd')])
+      await expect(fencedWrite(sql, fence(1), form)).rejects.toThrow('(client) => client.query');
+    expect([await database.notes(), await queryOnce(database.url, 'TABLE latchkey_fence')]).toEqual([[], []]);
   });
 });
 
@@ -271,8 +192,8 @@ describe('fencedWrite with TypeORM', () => {
     const dataSource = await database.dataSource(1);
     await dataSource.transaction(async (manager) => {
       await insert(manager, 'before');
-      await fencedWrite(manager, fence(10), () => insert(manager, 'fenced'));
-      await expect(fencedWrite(manager, fence(5), () => insert(manager, 'stale'))).rejects.toThrow('older');
+      await fencedWrite(manager, fence(10), (inner) => insert(inner, 'fenced'));
+      await expect(fencedWrite(manager, fence(5), (inner) => insert(inner, 'stale'))).rejects.toThrow('older');
       expect(await database.notes()).toEqual([]);
     });
     expect(await database.notes()).toEqual(['before', 'fenced']);
@@ -324,59 +245,24 @@ describe('fencedWrite with pg', () => {
     await client.query('ROLLBACK');
   });
 
-  it('commits a transaction that its caller began, and warns', async () => {
-    const client = await database.pool().connect();
-    onTestFinished(() => client.release());
+  it.each([
+    ['COMMIT', ['before', 'fenced']],
+    ['ROLLBACK', []],
+  ])('leaves the transaction of its caller to a %s', async (end, notes) => {
+    const client = await database.client();
     await client.query('BEGIN ISOLATION LEVEL SERIALIZABLE');
-    await fencedWrite<unknown>(client, fence(1), () => insert(client, 'kept'));
-    expect(await database.notes()).toEqual(['kept']);
-    expect(warnings()).toEqual(['LATCHKEY_FENCE_IN_TRANSACTION']);
+    await insert(client, 'before');
+    await fencedWrite(client, fence(1), (same) => insert(same, 'fenced'));
+    await expect(fencedWrite(client, fence(1), (same) => insert(same, 'undone').then(fail))).rejects.toThrow('planned');
+    await client.query(end);
+    expect(await database.notes()).toEqual(notes);
   });
 });
 
-describe('fencedWrite with an adapter', () => {
-  it.each(['simple', 'extended'])('warns only of an open transaction, with the %s protocol', async (queryMode) => {
-    const client = await database.client();
-    const sql: SqlRunner = { query: (text, values = []) => client.query({ text, values, ...{ queryMode } }) };
-    await fencedWrite(sql, fence(1), () => insert(sql, 'first'));
-    expect(warnings()).toEqual([]);
-    await client.query('BEGIN');
-    await fencedWrite(sql, fence(1), () => insert(sql, 'second'));
-    expect(warnings()).toEqual(['LATCHKEY_FENCE_IN_TRANSACTION']);
-  });
-
-  it('begins no transaction on an adapter that hides a pool', async () => {
-    const pool = database.pool();
-    // A busy machine can run the two statements of the check one after the other. The verdict is kept for each object.
-    const hidden = await vi.waitFor(async () => {
-      const sql: SqlRunner = { query: (text, values) => pool.query(text, values) };
-      await expect(fencedWrite(sql, fence(10), (client) => client.query('SELECT 1'))).rejects.toThrow('cannot begin');
-      return sql;
-    }, 60_000);
-    await expect(fencedWrite(hidden, fence(10), () => insert(pool, 'other').then(fail))).rejects.toThrow('planned');
-    await expect(fencedWrite(hidden, fence(5), () => insert(hidden, 'stale'))).rejects.toThrow(StaleFencingTokenError);
-    expect(await database.notes()).toEqual(['other']);
-    expect(warnings()).toEqual(['LATCHKEY_FENCE_HIDDEN_POOL']);
-  });
-
-  it('keeps the transaction of an adapter that changes its server process only between transactions', async () => {
-    const clients = [await database.client(), await database.client()];
-    let last: Promise<unknown> = Promise.resolve();
-    const asPooler = (text: string, values?: unknown[]): Promise<unknown> | undefined => {
-      if (clients[0]?.getTransactionStatus() === 'I') clients.reverse();
-      return clients[0]?.query(text, values);
-    };
-    const sql: SqlRunner = { query: (text, values) => (last = last.then(() => asPooler(text, values))) };
-    await expect(fencedWrite(sql, fence(1), () => insert(sql, 'undone').then(fail))).rejects.toThrow('planned');
-    expect(await database.notes()).toEqual([]);
-  });
-
-  it('reports no success if an adapter changes the connection within the transaction', async () => {
-    const [first, second] = [await database.client(), await database.client()];
-    let current = first;
-    const hidden: SqlRunner = { query: (text, values) => current.query(text, values) };
-    const write = fencedWrite(hidden, fence(1), () => insert(hidden, 'open').then(() => (current = second)));
-    await expect(write).rejects.toThrow('several connections');
-    await first.query('ROLLBACK');
-  });
+it.each([1, 10])('refuses an object of the application around a pool of %i, and begins nothing there', async (max) => {
+  const pool = database.pool({ max });
+  const sent: string[] = [];
+  const wrapped: SqlRunner = { query: (text, values) => (sent.push(text), pool.query(text, values)) };
+  await expect(fencedWrite(wrapped, fence(1), (sql) => insert(sql, 'unfenced'))).rejects.toThrow('Pass the pg pool');
+  expect(sent).toEqual([expect.stringMatching(/^SELECT/)]);
 });

@@ -65,13 +65,13 @@ describe('lock kinds', () => {
     await expect(b.lockAll(['all/1', 'all/ü']).acquire({ waitMs: 20 })).rejects.toMatchObject({
       code: 'LOCK_WAIT_TIMEOUT',
     });
-    expect(await b.locks('all/')).toMatchObject([{ name: 'all/ü', queue: [] }]);
+    expect((await b.listLocks('all/')).locks).toMatchObject([{ name: 'all/ü', queue: [] }]);
     await Promise.all([
       a.lockAll(['all/1', 'all/ü']).run(() => 1),
       b.lockAll(['all/ü', 'all/1', 'all/1']).run(() => 2),
       held.release(),
     ]);
-    expect(await b.locks('all/')).toEqual([]);
+    expect((await b.listLocks('all/')).locks).toEqual([]);
     expect(() => a.lockAll([])).toThrow(InvalidArgumentError);
   });
 
@@ -179,6 +179,6 @@ describe('a forced release', () => {
     await cluster.heal();
     await vi.waitFor(() => expect(both.signal.reason).toBeInstanceOf(LockNotHeldError), PATIENCE);
     kept.assertHeld();
-    expect(await b.locks('cut/')).toEqual([]);
+    expect((await b.listLocks('cut/')).locks).toEqual([]);
   });
 });

@@ -72,7 +72,7 @@ export class FaultRun {
         ),
       () => worker.read(id),
       () => worker.print(),
-      () => worker.legacy(),
+      () => worker.post(),
       () => worker.poll(),
     ];
     if (random() < 0.6) this.#expectRefusals(pick(calls)?.());

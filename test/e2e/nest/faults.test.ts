@@ -73,6 +73,6 @@ describe('three Nest replicas under faults', () => {
     expect(run.observer.entries).toBeGreaterThan(10);
     expect(silentSkips(run, log, settledMs)).toEqual([]);
     expect(log.filter((line) => /has stopped| failed: /.test(line))).toEqual([]);
-    expect([await admin.locks(), await admin.election('relay').leader()]).toEqual([[], null]);
+    expect([(await admin.listLocks()).locks, await admin.election('relay').leader()]).toEqual([[], null]);
   });
 });

@@ -8,7 +8,6 @@ import {
   LiveConfig,
   Locked,
   OnConfigChange,
-  WithLock,
   type CronContext,
   type HeldLock,
   type LeaderContext,
@@ -77,7 +76,7 @@ export class Worker {
     this.observer.check(this.phase === 'up', `${what} ended while its provider was ${this.phase}`);
   }
 
-  @Locked('orders/:id', { waitMs: 3_000 })
+  @Locked('orders/:0', { waitMs: 3_000 })
   async write(id: number, meanwhile?: () => void) {
     await this.observer.inside(`orders/${id}`, {}, () =>
       this.work('write', 300)
@@ -86,7 +85,7 @@ export class Worker {
     );
   }
 
-  @Locked('orders/:id', { mode: 'read', waitMs: 3_000 })
+  @Locked('orders/:0', { mode: 'read', waitMs: 3_000 })
   async read(id: number) {
     await this.observer.inside(`orders/${id}`, { isShared: true }, () => this.work('read', 300));
   }
@@ -96,9 +95,9 @@ export class Worker {
     await this.observer.inside('printers', { limit: 2 }, () => this.work('print', 600));
   }
 
-  @WithLock('legacy', { waitMs: 3_000 })
-  async legacy() {
-    await this.observer.inside('legacy', {}, () => this.work('legacy', 300));
+  @Locked('ledger', { waitMs: 3_000, reentrant: true })
+  async post() {
+    await this.observer.inside('ledger', {}, () => this.work('ledger', 300));
   }
 
   @LeaderOnly('relay')

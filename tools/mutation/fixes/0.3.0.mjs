@@ -64,15 +64,6 @@ export const FIXES_0_3 = [
     undoes: { release: '0.3.0', fix: 'no longer reports success for a membership change' },
   },
   {
-    id: 'lock-name-prefers-first-argument',
-    breaks: 'a method locks the user, and not the order',
-    file: 'apps/sdk/src/nest/locks/name-template.ts',
-    find: 'const first = { index: 0, path: [name] };',
-    replace: 'const first = { index: 0, path: [name] }; return first;',
-    tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=prefers a destructured'],
-    undoes: { release: '0.3.0', fix: 'in a lock name reads a destructured' },
-  },
-  {
     id: 'late-renewal-discarded',
     breaks: 'a busy cluster costs a client its session',
     file: 'apps/sdk/src/session/lease-renewer.ts',

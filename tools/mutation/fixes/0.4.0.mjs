@@ -1,24 +1,6 @@
 /** Each undoes a safety fix of 0.4.0. So do the mutants of other files that have `undoes`. */
 export const FIXES_0_4 = [
   {
-    id: 'lock-name-misses-renamed',
-    breaks: 'a method locks a property of its first argument',
-    file: 'apps/sdk/src/nest/locks/name-template.ts',
-    find: 'isRenamed(each.name, name)',
-    replace: 'false',
-    tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=a bundler has renamed'],
-    undoes: { release: '0.4.0', fix: 'follows a parameter that a build has renamed or moved' },
-  },
-  {
-    id: 'lock-name-misses-moved',
-    breaks: 'a method locks a property of its first argument',
-    file: 'apps/sdk/src/nest/locks/parameters.ts',
-    find: 'moved.length > 0 ?',
-    replace: 'false ?',
-    tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=a compiler has moved'],
-    undoes: { release: '0.4.0', fix: 'follows a parameter that a build has renamed or moved' },
-  },
-  {
     id: 'truthy-result-is-healthy',
     breaks: 'a bad value is promoted',
     file: 'apps/sdk/src/config/live/hook-results.ts',
@@ -218,14 +200,5 @@ export const FIXES_0_4 = [
     replace: '.',
     tests: ['test/distribution/helm/rollout.test.ts', '--testNamePattern=build metadata'],
     undoes: { release: '0.4.0', fix: 'a chart version may have build metadata' },
-  },
-  {
-    id: 'lock-name-misses-nested',
-    breaks: 'a method locks a property of its first argument',
-    file: 'apps/sdk/src/nest/locks/parameters.ts',
-    find: 'return partsOf(pattern).flatMap(',
-    replace: 'return path.length > 0 ? [] : partsOf(pattern).flatMap(',
-    tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=follows nested patterns'],
-    undoes: { release: '0.4.0', fix: 'a lock name follows a nested pattern' },
   },
 ];

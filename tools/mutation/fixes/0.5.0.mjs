@@ -50,42 +50,6 @@ export const FIXES_0_5 = [
     undoes: { release: '0.5.0', fix: 'the dashboard masks keys and fields that are named like a secret' },
   },
   {
-    id: 'lock-name-skips-pattern',
-    breaks: 'a method locks the value of another argument',
-    file: 'apps/sdk/src/nest/locks/name-template.ts',
-    find: 'const properties = propertiesOf(parameters);',
-    replace: 'const properties = [];',
-    tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=a pattern of its own'],
-    undoes: {
-      release: '0.5.0',
-      fix: 'find a property that has its own pattern',
-    },
-  },
-  {
-    id: 'lock-name-skips-quoted-key',
-    breaks: 'a method locks the value of another argument',
-    file: 'apps/sdk/src/nest/locks/parameters.ts',
-    find: '[unquoted(key), inner]',
-    replace: '[key, inner]',
-    tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=^fills'],
-    undoes: {
-      release: '0.5.0',
-      fix: 'find a property that has its own pattern',
-    },
-  },
-  {
-    id: 'lock-name-skips-rest',
-    breaks: 'a method finds no name to lock',
-    file: 'apps/sdk/src/nest/locks/name-template.ts',
-    find: 'inRest(bindings, name, keys, args)',
-    replace: 'undefined',
-    tests: ['apps/sdk/src/nest/locks/name-template.test.ts', '--testNamePattern=^fills'],
-    undoes: {
-      release: '0.5.0',
-      fix: 'find a property that has its own pattern',
-    },
-  },
-  {
     id: 'full-node-gives-no-verdict',
     breaks: 'a needed node is stopped without a verdict',
     file: 'apps/server/src/transport/http/limits/connection-limit.ts',

@@ -67,11 +67,6 @@ describe.each(POOLS)('a connection from %s', (_, source) => {
     await expect(writing).rejects.toThrow(StaleFencingTokenError);
     expect(database.log).not.toContain('WRITE');
   });
-
-  it.each([0, 1])('is needed by others if the pool has waiters (%i)', (waitingCount) => {
-    pool.waitingCount = waitingCount;
-    expect(Object(connectionSource(source())).hasWaiters()).toBe(waitingCount > 0);
-  });
 });
 
 describe('with pg', () => {
@@ -80,23 +75,24 @@ describe('with pg', () => {
     await expect(fencedWrite(pool, FENCE, lose)).resolves.toBe(true);
   });
 
-  it('an open transaction of the caller is committed, with a warning', async () => {
+  it.each(['reports', 'is asked for'])('a client that %s its open transaction gets a savepoint', async (how) => {
     const client = new FakeClient(database);
+    if (how !== 'reports') Object.assign(client, { getTransactionStatus: undefined });
+    await fencedWrite(client, FENCE, write);
     await client.query('BEGIN');
     await fencedWrite(client, FENCE, write);
-    expect([database.commands, warnings()]).toEqual([
-      'BEGIN, BEGIN, FENCE, MARK, WRITE, COMMIT',
-      ['FENCE_IN_TRANSACTION'],
-    ]);
+    expect(database.commands).toMatch(
+      /^BEGIN, FENCE, WRITE, COMMIT, BEGIN, SAVEPOINT (\w+), .*, RELEASE SAVEPOINT \1$/,
+    );
   });
 
   it.each([
     ['a count of connections', () => ({ totalCount: 1 })],
     ['repositories', () => ({ getRepository: () => undefined })],
     ['a DataSource', () => ({ dataSource: new FakeDataSource(pool) })],
-  ])('an object that only has %s is one connection', (_, members) => {
+  ])('an object that only has %s is no pool', (_, members) => {
     const sql = { query: planned, ...members() };
-    expect(connectionSource(sql)).toMatchObject({ sql, isAssumed: true });
+    expect(connectionSource(sql)).toMatchObject({ sql, isOwnObject: true });
   });
 });
 
@@ -108,11 +104,10 @@ describe('with TypeORM', () => {
     expect(await given(repositoryOf(runner.manager))).toBe(runner.manager);
   });
 
-  it('a driver may lack a count of waiters, and access to its client', async () => {
+  it('a driver may lack access to its client', async () => {
     const dataSource = new FakeDataSource(pool);
     const runner = Object.assign(dataSource.createQueryRunner(), { connect: undefined });
-    Object.assign(dataSource, { driver: {}, createQueryRunner: () => runner });
-    expect(Object(connectionSource(dataSource)).hasWaiters()).toBe(true);
+    Object.assign(dataSource, { createQueryRunner: () => runner });
     await fencedWrite(dataSource, FENCE, write);
     expect(database.states).toEqual(['committed']);
   });

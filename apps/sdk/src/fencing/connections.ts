@@ -1,7 +1,8 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import type { SqlRunner } from './sql-runner.js';
 import { TransactionEnd } from './transaction-end.js';
-import { warnOfOpenTransaction } from './transaction-state.js';
+import { transactionStatus } from './transaction-state.js';
 
 /** What `fencedWrite` passes to its callback: a client for a `pg` pool, an `EntityManager` for a TypeORM `DataSource` or `Repository`, and otherwise its first argument. */
 export type FencedClient<Sql> = Sql extends {
@@ -26,8 +27,8 @@ export type Connection = {
   readonly sql: SqlRunner;
   /** What the callback gets. */
   readonly client: SqlRunner;
-  /** Whether `sql` cannot report its transaction, and is only assumed to be one connection that has none. */
-  readonly isAssumed: boolean;
+  /** Whether `sql` is of neither `pg` nor TypeORM: an adapter, which could hide a pool, or a stub. */
+  readonly isOwnObject: boolean;
   /** @param isNested whether an enclosing `fencedWrite` has a transaction on this connection */
   begin(isNested: boolean): Promise<Transaction>;
   /** For a pool's connection: whether its transaction is known to have ended. */
@@ -40,16 +41,14 @@ export type Pool = {
   /** The same for all objects that stand for one pool. */
   readonly identity: object;
   take(): Promise<Pooled>;
-  hasWaiters(): boolean;
 };
 
 type PgClient = SqlRunner & {
-  getTransactionStatus?(): string | null;
   on(event: 'error', listener: () => void): unknown;
   off(event: 'error', listener: () => void): unknown;
   release(destroy: boolean): void;
 };
-type PgPool = SqlRunner & { readonly waitingCount: number; connect(): Promise<PgClient> };
+type PgPool = SqlRunner & { connect(): Promise<PgClient> };
 type QueryRunner = SqlRunner & {
   readonly manager: EntityManager;
   readonly isTransactionActive: boolean;
@@ -59,7 +58,7 @@ type QueryRunner = SqlRunner & {
   rollbackTransaction(): Promise<void>;
   release(): Promise<void>;
 };
-type DataSource = { readonly driver: { readonly master?: Partial<PgPool> }; createQueryRunner(): QueryRunner };
+type DataSource = { createQueryRunner(): QueryRunner };
 /** TypeORM 1 renamed `connection` to `dataSource`. */
 type EntityManager = SqlRunner & {
   readonly queryRunner?: QueryRunner;
@@ -84,7 +83,6 @@ const isPgPool = (sql: SqlRunner): sql is PgPool => hasMethod(sql, 'connect') &&
 function pgPool(pool: PgPool): Pool {
   return {
     identity: pool,
-    hasWaiters: () => pool.waitingCount !== 0,
     async take() {
       const client = await pool.connect();
       // Without a listener, a lost connection ends the process. The next statement reports the loss.
@@ -94,7 +92,7 @@ function pgPool(pool: PgPool): Pool {
         client.off('error', ignore);
         client.release(isBroken);
       };
-      return watched({ ...plainConnection(client), release }, () => client);
+      return watched({ ...plainConnection(client, () => false), release }, () => client);
     },
   };
 }
@@ -117,27 +115,44 @@ function watched(connection: Pooled, pgClient: () => unknown): Pooled {
   };
 }
 
-function plainConnection(sql: SqlRunner & Pick<PgClient, 'getTransactionStatus'>): Connection {
-  // In JavaScript, `query` may return or throw without a promise.
-  const send = async (text: string): Promise<unknown> => sql.query(text);
+function plainConnection(
+  sql: SqlRunner,
+  isOpen: () => boolean | Promise<boolean> = () => hasTransaction(sql),
+): Connection {
   return {
     sql,
     client: sql,
-    isAssumed: !hasMethod(sql, 'getTransactionStatus'),
+    isOwnObject: !isPgClient(sql),
     async begin(isNested) {
-      if (isNested) {
+      // In JavaScript, `query` may return or throw without a promise.
+      const send = async (text: string): Promise<unknown> => sql.query(text);
+      if (isNested || (await isOpen())) {
         await sql.query('SAVEPOINT latchkey_fence');
         const commit = (): Promise<unknown> => send('RELEASE SAVEPOINT latchkey_fence');
         return { isInherited: true, commit, rollback: () => send('ROLLBACK TO SAVEPOINT latchkey_fence').then(commit) };
       }
-      // A savepoint would lose the writes of a program that sends its own BEGIN, and relies on this COMMIT.
-      const isInherited = sql.getTransactionStatus?.() === 'T';
-      if (isInherited) warnOfOpenTransaction();
       await sql.query('BEGIN');
-      return { isInherited, commit: () => send('COMMIT'), rollback: () => send('ROLLBACK') };
+      return { isInherited: false, commit: () => send('COMMIT'), rollback: () => send('ROLLBACK') };
     },
   };
 }
+
+const isPgClient = (sql: SqlRunner): boolean => 'getTransactionStatus' in sql || 'connectionParameters' in sql;
+
+/** `pg` reports its status from 8.21 on. */
+async function hasTransaction(sql: SqlRunner & { getTransactionStatus?(): string | null }): Promise<boolean> {
+  if (isPgClient(sql)) return (sql.getTransactionStatus?.() ?? (await transactionStatus(sql))) === 'T';
+  // BEGIN on a hidden pool would leave a transaction open there, and no test tells a pool from one connection. Only a stub gets further.
+  const status = await transactionStatus(sql).catch(() => null);
+  if (status === 'I' || status === 'T') throw unknownObject();
+  return false;
+}
+
+export const unknownObject = (): InvalidArgumentError =>
+  new InvalidArgumentError(
+    'fencedWrite() cannot tell whether this object is one connection or a pool. Pass the pg pool or client, or the TypeORM DataSource, itself. With another library, run fenceSql() in its transaction',
+    { details: { field: 'sql' } },
+  );
 
 /** Under typeorm-transactional, the manager of a `DataSource` or `Repository` is that of the current transaction. */
 function entityManagerOf(sql: SqlRunner): EntityManager | null {
@@ -154,8 +169,6 @@ function entityManagerOf(sql: SqlRunner): EntityManager | null {
 function typeOrmPool(dataSource: DataSource): Pool {
   return {
     identity: dataSource,
-    // A driver that does not count its waiters may have some.
-    hasWaiters: () => dataSource.driver.master?.waitingCount !== 0,
     take() {
       const runner = dataSource.createQueryRunner();
       const connection: Pooled = { ...typeOrmConnection(runner, runner.manager), release: () => runner.release() };
@@ -169,7 +182,7 @@ function typeOrmConnection(runner: QueryRunner, client: SqlRunner): Connection {
   return {
     sql: runner,
     client,
-    isAssumed: false,
+    isOwnObject: false,
     async begin() {
       const isOutermost = !runner.isTransactionActive;
       await runner.startTransaction().catch(async (error: unknown) => {

@@ -19,13 +19,15 @@ function database(fenceAnswer: unknown): SqlRunner & { readonly asked: string[] 
 describe('fenced write (FAILURE-MODES 36)', () => {
   it('writes between the fence and the commit when the token is the newest', async () => {
     const sql = database({ rows: [{ token: '7' }] });
-    await fencedWrite(sql, FENCE, () => sql.query('WRITE'));
+    await fencedWrite(sql, FENCE, (client) => client.query('WRITE'));
     expect(sql.asked).toEqual(['BEGIN', 'INSERT', 'WRITE', 'COMMIT']);
   });
 
   it('writes nothing when a newer token has been seen', async () => {
     const sql = database({ rows: [] });
-    await expect(fencedWrite(sql, FENCE, () => sql.query('WRITE'))).rejects.toBeInstanceOf(StaleFencingTokenError);
+    await expect(fencedWrite(sql, FENCE, (client) => client.query('WRITE'))).rejects.toBeInstanceOf(
+      StaleFencingTokenError,
+    );
     expect(sql.asked).toEqual(['BEGIN', 'INSERT', 'ROLLBACK']);
   });
 
@@ -35,19 +37,23 @@ describe('fenced write (FAILURE-MODES 36)', () => {
       ...sql,
       query: (text: string) => (text === 'COMMIT' ? Promise.resolve({ command: 'ROLLBACK' }) : sql.query(text)),
     };
-    await expect(fencedWrite(aborted, FENCE, () => Promise.resolve())).rejects.toThrow('nothing was written');
+    await expect(fencedWrite(aborted, FENCE, (_client) => Promise.resolve())).rejects.toThrow('nothing was written');
   });
 
   it('understands the rows alone, as TypeORM answers them', async () => {
     const stale = database([]);
-    await expect(fencedWrite(stale, FENCE, () => stale.query('WRITE'))).rejects.toBeInstanceOf(StaleFencingTokenError);
+    await expect(fencedWrite(stale, FENCE, (client) => client.query('WRITE'))).rejects.toBeInstanceOf(
+      StaleFencingTokenError,
+    );
   });
 
   it.each([[[[], 0]], [{ rows: [{}] }], [[{ token: '8' }]], [undefined]])(
     'writes nothing after the result %j',
     async (result) => {
       const sql = database(result);
-      await expect(fencedWrite(sql, FENCE, () => sql.query('WRITE'))).rejects.toThrow(/older|cannot be checked/);
+      await expect(fencedWrite(sql, FENCE, (client) => client.query('WRITE'))).rejects.toThrow(
+        /older|cannot be checked/,
+      );
       expect(sql.asked).not.toContain('WRITE');
     },
   );
@@ -58,7 +64,7 @@ describe('fenced write (FAILURE-MODES 36)', () => {
       ...sql,
       query: (text: string) => (text === 'ROLLBACK' ? Promise.reject(new Error('gone')) : sql.query(text)),
     };
-    const write = (): Promise<never> => Promise.reject(new Error('constraint'));
+    const write = (_client: SqlRunner): Promise<never> => Promise.reject(new Error('constraint'));
     await expect(fencedWrite(failing, FENCE, write)).rejects.toThrow('constraint');
   });
 });

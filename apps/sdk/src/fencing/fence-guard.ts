@@ -1,9 +1,9 @@
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checked, KEY_PART, type Rule } from '../options/option-checks.js';
 import { connectionSource, type FencedClient } from './connections.js';
 import { raiseFence, type Fence } from './fence-check.js';
-import { runFenced } from './fenced-transaction.js';
+import { runFenced, type Write } from './fenced-transaction.js';
 import { enclosingConnection } from './nesting.js';
-import { commitUnusedTransactions, isReleasedForm, runReleasedForm } from './released-forms.js';
 import type { SqlRunner } from './sql-runner.js';
 import { fenceTransactionId } from './transaction-state.js';
 
@@ -19,7 +19,6 @@ const RESOURCE: Rule = { ...KEY_PART, fits: (value) => typeof value === 'bigint'
  */
 export async function guardFence(sql: SqlRunner, fence: Fence): Promise<void> {
   const resource = checked('guardFence', 'resource', RESOURCE, fence.resource);
-  await commitUnusedTransactions(resource);
   const runner = enclosingConnection(connectionSource(sql), resource)?.sql ?? sql;
   if (await raiseFence(runner, fence)) await fenceTransactionId(runner);
 }
@@ -28,31 +27,24 @@ export async function guardFence(sql: SqlRunner, fence: Fence): Promise<void> {
  * Begins a transaction, checks the fence, calls `write` with the transaction's connection, and commits. Any error rolls back and is thrown as it is.
  * From a `pg` pool or a TypeORM `DataSource`, it takes a connection and releases it. Calls that share one connection run one after another.
  * Write through the parameter, and leave the commit to this function. If the call resolves, no higher token has passed before any of its writes.
- * @throws StaleFencingTokenError; the error of `write`; a plain Error if `write` swallowed the error of a statement
+ * @throws StaleFencingTokenError; the error of `write`; a plain Error if `write` swallowed the error of a statement;
+ * InvalidArgumentError if `write` declares no parameter, or `sql` is not an object of `pg` or TypeORM
  */
-export function fencedWrite<Result, Sql extends SqlRunner = SqlRunner>(
+export async function fencedWrite<Result, Sql extends SqlRunner = SqlRunner>(
   sql: Sql,
   fence: Fence,
-  // A rest parameter, so that a stand-in of this function's type may call `write()`.
-  write: (...client: FencedClient<Sql>[]) => Promise<Result>,
-): Promise<Result>;
-// With the same type parameters in both overloads, TypeScript infers the parameters of a stand-in.
-/** The form of earlier releases. In new code, declare the parameter of `write`, and write through it. */
-export function fencedWrite<Result, _Sql extends SqlRunner = SqlRunner>(
-  sql: SqlRunner,
-  fence: Fence,
-  write: () => Promise<Result>,
-): Promise<Result>;
-export async function fencedWrite<Result>(
-  sql: SqlRunner,
-  fence: Fence,
-  write: (client?: SqlRunner) => Promise<Result>,
+  write: (client: FencedClient<Sql>) => Promise<Result>,
 ): Promise<Result> {
   const resource = checked('fencedWrite', 'resource', RESOURCE, fence.resource);
+  // Such a callback writes through the pool: outside the transaction, and possibly waiting for this call's connection.
+  if (typeof write !== 'function' || write.length === 0)
+    throw new InvalidArgumentError(
+      'the callback of a fenced write must declare a parameter without a default, and write through it: (client) => client.query(…)',
+      { details: { field: 'write' } },
+    );
   // A caller may store its next token in the same object, which must not pass a second check for this call.
-  const own: Fence = { ...fence, resource, token: fence.token };
+  const own: Fence = { resource, token: fence.token };
   const given = connectionSource(sql);
-  await commitUnusedTransactions(resource);
-  const source = enclosingConnection(given, resource) ?? given;
-  return isReleasedForm(source, write) ? runReleasedForm(sql, source, own, write) : runFenced(source, own, write);
+  // `connectionSource` gives the client that `FencedClient` names.
+  return runFenced(enclosingConnection(given, resource) ?? given, own, write as Write<Result>);
 }

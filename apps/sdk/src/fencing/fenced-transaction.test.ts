@@ -117,10 +117,9 @@ describe('a fenced write', () => {
     [write, ['WRITE', 'SELECT 1', 'FENCE', 'COMMIT']],
     [(sql: SqlRunner) => write(sql).then(planned), ['WRITE', 'ROLLBACK']],
   ])('without the id of its transaction commits only after a second check (%#)', async (callback, statements) => {
-    await client.query('BEGIN');
     database.script['id?'] = planned;
     await fencedWrite(client, FENCE, callback).catch(() => undefined);
-    expect(database.log).toEqual(['BEGIN', 'BEGIN', 'FENCE', 'id?', ...statements]);
+    expect(database.log).toEqual(['BEGIN', 'FENCE', 'id?', ...statements]);
   });
 
   it('asks a stand-in nothing', async () => {

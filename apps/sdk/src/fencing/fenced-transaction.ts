@@ -1,5 +1,5 @@
 // The path of `fencedWrite`: take a connection, begin, check the fence, call, commit.
-import type { Connection, Pool } from './connections.js';
+import { unknownObject, type Connection, type Pool } from './connections.js';
 import { checkAgain, raiseFence, type Fence } from './fence-check.js';
 import { duringLoan, lend, newLoan } from './lent-client.js';
 import { inFrame, openFrames, take, type Taken } from './nesting.js';
@@ -15,10 +15,7 @@ import {
 export type Write<Result> = (client: SqlRunner) => Promise<Result>;
 
 /** A transaction in which the fence has passed. Ending it releases its connection. */
-export type FencedTransaction = {
-  readonly connection: Taken;
-  /** See `raiseFence`. */
-  readonly canBeAsked: boolean;
+type FencedTransaction = {
   commit(): Promise<void>;
   rollback(): Promise<void>;
 };
@@ -33,12 +30,7 @@ export async function runFenced<Result>(
   return commitAfter(transaction, call(connection, fence, write));
 }
 
-/** @param onRolledBack called before the commit if the callback has rolled the transaction back */
-export async function beginAndCheck(
-  connection: Taken,
-  fence: Fence,
-  onRolledBack: () => void = refuseRollback,
-): Promise<FencedTransaction> {
+async function beginAndCheck(connection: Taken, fence: Fence): Promise<FencedTransaction> {
   const { sql } = connection;
   const transaction = await connection.begin(connection.isNested).catch(async (error: unknown) => {
     await connection.release(true);
@@ -54,6 +46,7 @@ export async function beginAndCheck(
     throw error;
   };
   const canBeAsked = await raiseFence(sql, fence).catch(fail);
+  if (canBeAsked && connection.isOwnObject) await fail(unknownObject());
   const id = canBeAsked ? await fenceTransactionId(sql) : null;
   // The id does not show a rollback to an earlier savepoint, which unlocks the row too.
   const needsMark = id !== null && transaction.isInherited;
@@ -63,7 +56,7 @@ export async function beginAndCheck(
   const confirm = async (): Promise<boolean> => {
     const state = await transactionState(sql, id);
     if (state === 'in progress') return false;
-    if (state === 'aborted') onRolledBack();
+    if (state === 'aborted') refuseRollback();
     if (state === 'committed') warnOfNoTransaction();
     // A second check is the last resort, because it runs under the callback's settings, and restores a deleted row.
     const hasStayedLocked = state === 'current' && (isMarked === null || (await isMarked()));
@@ -87,11 +80,11 @@ export async function beginAndCheck(
     if (state === 'aborted' || state === 'committed') warnOfNoTransaction();
     await undo();
   };
-  return { connection, canBeAsked, commit, rollback };
+  return { commit, rollback };
 }
 
 /** A pool's connection is only lent to `write`, because other requests use it next. */
-export function call<Result>(connection: Taken, fence: Fence, write: Write<Result>): Promise<Result> {
+function call<Result>(connection: Taken, fence: Fence, write: Write<Result>): Promise<Result> {
   const run = (client: SqlRunner): Promise<Result> =>
     inFrame({ resource: fence.resource, connection: { ...connection, client } }, () => write(client));
   if (connection.pool === null) return run(connection.client);
@@ -99,10 +92,7 @@ export function call<Result>(connection: Taken, fence: Fence, write: Write<Resul
   return duringLoan(loan, () => run(lend(connection.client, loan)));
 }
 
-export async function commitAfter<Result>(
-  transaction: Pick<FencedTransaction, 'commit' | 'rollback'>,
-  writing: Promise<Result>,
-): Promise<Result> {
+async function commitAfter<Result>(transaction: FencedTransaction, writing: Promise<Result>): Promise<Result> {
   const result = await writing.catch(async (error: unknown) => {
     await transaction.rollback();
     throw error;

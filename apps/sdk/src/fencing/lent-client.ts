@@ -12,10 +12,8 @@ const { setImmediate } = timers;
 export type Loan = {
   isUsed: boolean;
   hasEnded: boolean;
-  /** Null to send the statement at once. Otherwise it waits, and goes to the client that this resolves to. */
-  beforeStatement: (client: SqlRunner, statement: unknown) => Promise<SqlRunner> | null;
-  /** Called before another member of the client is read. */
-  beforeAccess?: () => void;
+  /** Null to send the statement at once. Otherwise it waits for this check. */
+  beforeStatement: (client: SqlRunner, statement: unknown) => Promise<void> | null;
 };
 
 const originals = new WeakMap<object, SqlRunner>();
@@ -36,7 +34,7 @@ export function newLoan(connection: Connection, fence: Fence): Loan {
     beforeStatement(client, statement) {
       // `query` must return a cursor or stream at once, so only the check at the commit covers those.
       const needsCheck = connection.isUnfenced?.() === true && !isIdle(client) && !('submit' in Object(statement));
-      return needsCheck ? check().then(() => client) : null;
+      return needsCheck ? check() : null;
     },
   };
 }
@@ -60,14 +58,14 @@ export async function duringLoan<Result>(loan: Loan, write: () => Promise<Result
 
 /** The client, except that it records its use, cannot be released, and refuses statements once the loan has ended. */
 export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlRunner>()): SqlRunner {
-  const send = (to: SqlRunner, args: Parameters<SqlRunner['query']>): unknown =>
-    loan.hasEnded || isIdle(to) ? refuse(args, endedError()) : to.query(...args);
+  const send = (args: Parameters<SqlRunner['query']>): unknown =>
+    loan.hasEnded || isIdle(client) ? refuse(args, endedError()) : client.query(...args);
   const own = {
     query: (...args: Parameters<SqlRunner['query']>): unknown => {
       const ready = loan.hasEnded ? null : loan.beforeStatement(client, args[0]);
-      if (ready === null) return send(client, args);
+      if (ready === null) return send(args);
       return ready.then(
-        (to) => send(to, args),
+        () => send(args),
         (error: unknown) => refuse(args, error),
       );
     },
@@ -77,7 +75,6 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
     get(_, name): unknown {
       loan.isUsed = true;
       if (Object.hasOwn(own, name)) return Reflect.get(own, name);
-      loan.beforeAccess?.();
       const value = Reflect.get(client, name);
       // TypeORM's repositories and query builders reach the connection through these two.
       const leadsToConnection = value && (name === 'queryRunner' || name === 'manager');

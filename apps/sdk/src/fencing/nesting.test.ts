@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { FakeClient, FakePool, FakePostgres } from '../test-support/fake-postgres.js';
 import { microtasksDone } from '../../../../test/support/virtual-clock.js';
 import { connectionSource } from './connections.js';
-import { enclosingConnection, enclosingFrames, inFrame, take, type Taken } from './nesting.js';
+import { enclosingConnection, inFrame, openFrames, take, type Taken } from './nesting.js';
 
 const newClient = () => connectionSource(new FakeClient(new FakePostgres()));
 const newPool = () => connectionSource(new FakePool(new FakePostgres()));
@@ -70,8 +70,8 @@ describe('the connection of an enclosing call', () => {
 });
 
 it('forgets the calls that have ended, so that a chain of calls does not grow', async () => {
-  expect(enclosingFrames()).toEqual([]);
+  expect(openFrames()).toEqual([]);
   const connection = await take(newClient());
-  const depth = () => enclosingFrames().length;
+  const depth = () => openFrames().length;
   expect(await holding(connection, () => holding(null, () => holding(connection, depth)))).toBe(2);
 });

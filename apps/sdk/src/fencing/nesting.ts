@@ -13,13 +13,13 @@ export type Taken = Connection & {
 };
 
 /** A callback of `fencedWrite`. `connection` is null once it has no transaction. */
-export type Frame = { readonly resource: string; connection: Taken | null };
+type Frame = { readonly resource: string; connection: Taken | null };
 
 const frames = new AsyncLocalStorage<readonly Frame[]>();
 /** The last call in the queue of a connection, or in that of the calls nested in a frame. */
 const queues = new WeakMap<object, Promise<unknown>>();
 
-export const enclosingFrames = (): readonly Frame[] => frames.getStore() ?? [];
+const enclosingFrames = (): readonly Frame[] => frames.getStore() ?? [];
 
 export const openFrames = (): readonly Frame[] => enclosingFrames().filter(({ connection }) => connection !== null);
 

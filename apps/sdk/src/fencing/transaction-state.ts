@@ -8,6 +8,11 @@ const TRANSACTION_ID_SQL = `SELECT coalesce(CAST(txid_current_if_assigned() AS t
 const CAN_ASK_SQL = `SELECT 'yes' AS allowed FROM pg_catalog.pg_proc
 WHERE proname = 'txid_current_if_assigned' AND has_function_privilege(oid, 'EXECUTE')`;
 
+const STATUS_SQL = `SELECT CASE WHEN now() = statement_timestamp() THEN 'I' ELSE 'T' END AS status`;
+
+/** `I` outside a transaction and `T` in one, as `pg` has it. Anything else comes from a stub. */
+export const transactionStatus = (sql: SqlRunner): Promise<string | null> => selectText(sql, STATUS_SQL);
+
 /** A call of a missing or forbidden function would abort the caller's transaction. One yes saves the process that round trip. */
 let canAsk = false;
 
@@ -61,13 +66,6 @@ export const isInFailedTransaction = (error: unknown): boolean => hasSqlState(er
 
 export const swallowedError = (): Error =>
   new Error('nothing was written: a statement had failed, and `write` did not throw its error');
-
-export function warnOfOpenTransaction(): void {
-  warnOnce(
-    'LATCHKEY_FENCE_IN_TRANSACTION',
-    'fencedWrite() got a client with an open transaction, and will commit or roll back all of it. Call guardFence() in a transaction of your own',
-  );
-}
 
 export function warnOfNoTransaction(): void {
   warnOnce(

@@ -60,7 +60,7 @@ describe('the members of a group', () => {
     await pass();
     const { entries } = await a.client.kv.range({ prefix: 'partitions/g/' });
     expect(entries.map(({ key }) => key.slice(13))).toEqual(['count', 'names', 'refreshed', 'state/x%2Fy']);
-    expect([await a.client.locks(), await a.group.ownerOf('x/y')]).toEqual([[], null]);
+    expect([(await a.client.listLocks()).locks, await a.group.ownerOf('x/y')]).toEqual([[], null]);
   });
 
   it('take over from a coordinator that is cut off, which then joins again', async () => {

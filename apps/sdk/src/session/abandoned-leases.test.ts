@@ -14,7 +14,7 @@ async function start() {
     for (const id of killed) await cluster.restart(id);
     await cluster.advanceTime(RECOVERY_MS);
   };
-  return { cluster, client, outage, held: async () => (await client.locks()).map(({ name }) => name) };
+  return { cluster, client, outage, held: async () => (await client.listLocks()).locks.map(({ name }) => name) };
 }
 
 it('frees the locks, leaderships and keys of lost leases once the cluster is back', async () => {

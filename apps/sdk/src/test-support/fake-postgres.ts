@@ -14,9 +14,7 @@ const NAMES = Object.entries({
   'id?': /AS id$/,
   'state?': /AS state$/,
   'mark?': /AS mark$/,
-  'pid?': /AS pid$/,
-  'slow clock?': /pg_sleep/,
-  'clock?': /AS clock$/,
+  'status?': /AS status$/,
 });
 
 export const nameOf = (text: string): string => NAMES.find(([, pattern]) => pattern.test(text))?.[0] ?? text;
@@ -111,6 +109,7 @@ export class FakeClient extends EventEmitter {
     const [setting = '', mark] = /(latchkey\.\w+)(?: = '(.*)')?/.exec(text)?.slice(1) ?? [];
     if (text.startsWith('SET LOCAL')) this.settings = { ...this.settings, [setting]: mark };
     if (name === 'mark?') return selected(this.settings[setting]);
+    if (name === 'status?') return selected(this.status);
     if (name === 'id?') return selected(String(this.id ?? 'none'));
     if (name !== 'state?') return { rows: [] };
     const id = Number(/txid_status\((\d+)\)/.exec(text)?.[1]);
@@ -139,12 +138,11 @@ export class FakeClient extends EventEmitter {
   }
 }
 
-/** Opens a client for every caller, so the test says whether it has waiters. */
+/** Opens a client for every caller. */
 export class FakePool {
   readonly clients: FakeClient[] = [];
   /** For each release, whether the client was to be destroyed. */
   readonly releases: boolean[] = [];
-  waitingCount = 0;
 
   constructor(private readonly database: FakePostgres) {}
 

@@ -5,14 +5,12 @@ import type { FakeClient, FakePool } from './fake-postgres.js';
 type SourceField = 'connection' | 'dataSource';
 
 export class FakeDataSource {
-  readonly driver: { master?: FakePool };
   readonly manager: SqlRunner;
 
   constructor(
     readonly pool: FakePool,
     private readonly field: SourceField = 'dataSource',
   ) {
-    this.driver = { master: pool };
     this.manager = this.createManager();
   }
 

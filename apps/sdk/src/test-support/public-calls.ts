@@ -117,7 +117,6 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
         alsoTakes: (place, value) => place === 0 && typeof value === 'string',
         needs: ['ttlMs'],
       },
-      locks: { args: ['a'], alsoTakes: optionalFirst },
       listLocks: { args: ['a', {}], options: CONSISTENCY, enums, alsoTakes: optionalFirst },
       election: { args: ['a'], alsoTakes: numberAsKey },
       partitions: { args: ['a', { count: 2 }], options: { ...PARTITIONS, logger }, alsoTakes: namesFunction },

@@ -9,7 +9,7 @@ useReplicas();
 
 @Controller()
 class Orders {
-  @Get(':id') @Locked('orders/:id', { waitMs: 0 }) async pay(@Param('id') id: string) {
+  @Get(':id') @Locked('orders/:0', { waitMs: 0 }) async pay(@Param('id') id: string) {
     return { id };
   }
 }

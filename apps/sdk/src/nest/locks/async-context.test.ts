@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { DeadlockError, detached, Latchkey, LockHeldError, UnavailableError } from '../../index.js';
-import { currentLock, Locked, WithLock } from '../index.js';
-import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
+import { currentLock, Locked } from '../index.js';
+import { cluster, Gate, startReplica, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
 
@@ -44,14 +44,6 @@ class Orders {
   }
 
   @Locked('orders/:0', { waitMs: 5_000 }) async brief(_id: number, work: Work) {
-    return work();
-  }
-
-  @WithLock('orders/:0') async legacy(_id: number, work: Work) {
-    return work();
-  }
-
-  @WithLock('orders/:0', { reentrant: true }) async legacyOnRequest(_id: number, work: Work) {
     return work();
   }
 }
@@ -113,15 +105,6 @@ describe('a caller that inherits the async context of a holder', () => {
     gate.open();
     await expect(late).rejects.toThrow('outside Orders.write');
   });
-
-  it('still re-enters @WithLock, which warns once unless it was asked to', async () => {
-    const orders = await start();
-    const reenters = (inner: 'legacy' | 'legacyOnRequest') =>
-      orders.legacy(1, async () => (await orders[inner](1, token)) === token());
-    expect([await reenters('legacyOnRequest'), logged]).toEqual([true, []]);
-    expect([await reenters('legacy'), await reenters('legacy')]).toEqual([true, true]);
-    expect(logged).toEqual([expect.stringContaining('Orders.legacy re-entered its lock')]);
-  });
 });
 
 describe('a call of a @Locked method that is not granted', () => {
@@ -147,7 +130,7 @@ describe('a call of a @Locked method that is not granted', () => {
 
   it('fails after 30 s, naming the lock and its real holder to every waiter', async () => {
     const [a, b, gate] = [await start(), await start(), new Gate()];
-    const held = a.legacy(7, gate.pass);
+    const held = a.write(7, gate.pass);
     await gate.reachedBy(1);
     const waiters = [b.write(7, token), b.brief(7, token), a.write(7, token), b.several(7, token)].map(outcomeOf);
     await cluster.advanceTime(29_000);
@@ -155,8 +138,8 @@ describe('a call of a @Locked method that is not granted', () => {
     await cluster.advanceTime(1_500);
     for (const { error } of waiters) {
       expect(error).toBeInstanceOf(LockHeldError);
-      expect(error).toMatchObject({ holder: { owner: 'Orders.legacy' }, details: { name: 'orders/7' } });
-      expect(String(error)).toMatch(/lock "orders\/7".* is held by "Orders.legacy"/);
+      expect(error).toMatchObject({ holder: { owner: 'Orders.write' }, details: { name: 'orders/7' } });
+      expect(String(error)).toMatch(/lock "orders\/7".* is held by "Orders.write"/);
     }
     expect(waiters.map(({ error }) => String(error).includes('this client'))).toEqual([false, false, true, false]);
     gate.open();

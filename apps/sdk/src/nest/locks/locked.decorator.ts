@@ -6,12 +6,12 @@ import { enclosingFrames } from '../../locks/call-chain.js';
 import { checkMaxHold } from '../../locks/hold-limit.js';
 import type { LockHandle } from '../../locks/lock-handle.js';
 import { shuttingDown } from '../../locks/lock-waits.js';
-import { checked, CHECKED_LATER, FLAG, NUMBER, optionCheck, type Rules } from '../../options/option-checks.js';
+import { CHECKED_LATER, FLAG, optionCheck, type Rules } from '../../options/option-checks.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { isOutermost, isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
 import { isHoldingLock, type HeldLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
-import { compileName, type Warn } from './name-template.js';
+import { compileName } from './name-template.js';
 import { isInTransaction } from './transactions.js';
 
 type Names = string | readonly string[];
@@ -39,20 +39,7 @@ export type LockedOptions = {
   readonly owner?: unknown;
 };
 
-/**
- * The defaults of `@WithLock` are no limit for `waitMs`, `reentrant: true` and `deadlockTimeoutMs: 0`.
- * @deprecated Use `LockedOptions` with `@Locked`.
- */
-export type WithLockOptions = LockedOptions;
-
-const DEFAULTS = {
-  Locked: { waitMs: 30_000, reentrant: false, deadlockTimeoutMs: 5_000 },
-  WithLock: { waitMs: Infinity, reentrant: true, deadlockTimeoutMs: 0 },
-} as const;
-
 const WARNINGS = {
-  reentry:
-    "re-entered its lock because it ran in a holder's async context, which an unrelated caller can inherit from a queue; use @Locked, with { reentrant: true } if the calls are nested",
   order:
     'is below another decorator that wraps the method. If that is @Transactional or the like, the lock is released before the commit; put the lock first, above all such decorators',
   transaction:
@@ -78,39 +65,23 @@ const KNOWN_OPTIONS: Rules<LockedOptions> = {
  * `@Transactional()`, so that the lock is held until the commit.
  * @param name a fixed name, or a function of the arguments such as ``(id: number) => `orders/${id}` ``. A list of names is locked together.
  */
-export function Locked(name: Names | FromArguments<Names>, options: LockedOptions = {}): MethodDecorator {
-  return lockDecorator('Locked', name, options);
-}
-
-/** @deprecated Use `@Locked`. By default this waits without a limit, and lets in any caller that has a holder's async context. */
-export function WithLock(name: Names | FromArguments<Names>, options: WithLockOptions = {}): MethodDecorator {
-  return lockDecorator('WithLock', name, options);
-}
-
-function lockDecorator(
-  decorator: keyof typeof DEFAULTS,
-  name: Names | FromArguments<Names>,
-  given: LockedOptions,
-): MethodDecorator {
-  optionCheck<LockedOptions>(`@${decorator}`, KNOWN_OPTIONS)(given);
+export function Locked(name: Names | FromArguments<Names>, given: LockedOptions = {}): MethodDecorator {
+  optionCheck<LockedOptions>('@Locked', KNOWN_OPTIONS)(given);
   checkKind(Array.isArray(name), given);
-  const defaults = DEFAULTS[decorator];
-  const { waitMs: givenWaitMs = defaults.waitMs, reentrant = defaults.reentrant, weight } = given;
-  // Programs that use @WithLock may pass the text of an environment variable, and learn of other wrong values from each call.
-  if (decorator === 'Locked') checkValues(name, given);
-  else checked('@WithLock', 'waitMs', NUMBER, givenWaitMs);
-  const [waitMs, maxHoldMs] = [Math.max(0, givenWaitMs), checkMaxHold(`@${decorator}`, given.maxHoldMs)];
-  const options = { ...given, reentrant, deadlockTimeoutMs: given.deadlockTimeoutMs ?? defaults.deadlockTimeoutMs };
+  checkValues(name, given);
+  const { waitMs = 30_000, deadlockTimeoutMs = 5_000, weight } = given;
+  const maxHoldMs = checkMaxHold('@Locked', given.maxHoldMs);
+  const options = { ...given, deadlockTimeoutMs };
   return (target, key, descriptor) => {
-    const problem = whyNoMethod(decorator, target, key);
+    const problem = whyNoMethod('Locked', target, key);
     if (problem !== null) throw new TypeError(problem);
     const label = labelOf(target, key);
-    const namesOf = namer(name, target, key);
+    const namesOf = namer(name, label);
     declareLocks(target, name);
     const { owner = label } = given;
     const checkOrder = ({ warnOnce }: LatchkeyRuntime): boolean => {
       const isFirst = isOutermost(wrapper, target, key);
-      if (!isFirst) warnOnce(`@${decorator} on ${label} ${WARNINGS.order}`);
+      if (!isFirst) warnOnce(`@Locked on ${label} ${WARNINGS.order}`);
       return isFirst;
     };
     const around: Around = async ({ runtime, args, proceed }) => {
@@ -128,20 +99,17 @@ function lockDecorator(
         // A leader's or a job's function has a frame too, but no lock that this call could have taken.
         const frames = enclosingFrames().filter(({ entry }) => entry !== null);
         const own = frames.at(-1);
-        if (frames.some((frame) => frame !== own && frame.entry === own?.entry)) {
-          if (given.reentrant === undefined) runtime.warnOnce(`${label} ${WARNINGS.reentry}`);
-        } else if (checkOrder(runtime) && isInTransaction(runtime.transactionSources, args)) {
+        const isReentered = frames.some((frame) => frame !== own && frame.entry === own?.entry);
+        if (!isReentered && checkOrder(runtime) && isInTransaction(runtime.transactionSources, args))
           runtime.warnOnce(`${label} ${WARNINGS.transaction}`);
-        }
-        // Programs that use @WithLock may read the signal of a lock that has ended.
-        if (decorator === 'WithLock' || own === undefined) return proceed(held);
+        if (own === undefined) return proceed(held);
         return proceed(held, () => own.entry !== null && enclosingFrames().includes(own)).catch((error: unknown) => {
           // Node wraps the reason of an aborted signal, which would hide it from exception filters.
           const { name: errorName, cause } = Object(error);
           throw errorName === 'AbortError' && held.signal.aborted && cause === held.signal.reason ? cause : error;
         });
       };
-      const handle = handleOf(runtime.client, namesOf(args, runtime.warnOnce), options);
+      const handle = handleOf(runtime.client, namesOf(args), options);
       const result = await runtime.work.track(label, handle.run(work, acquire)).catch((error: unknown) => {
         throw hasRun ? error : namingLock(error, runtime, handle);
       });
@@ -167,16 +135,12 @@ function isUnreadStream(result: unknown): boolean {
   return stream instanceof Readable && stream.readable && stream.readableLength === 0;
 }
 
-function namer(
-  name: Names | FromArguments<Names>,
-  target: object,
-  key: string | symbol,
-): (args: readonly unknown[], warn: Warn) => Names {
+function namer(name: Names | FromArguments<Names>, label: string): (args: readonly unknown[]) => Names {
   if (typeof name === 'function') return (args) => name(...args);
-  if (typeof name === 'string') return compileName(name, target, key);
+  if (typeof name === 'string') return compileName(name, label);
   if (!Array.isArray(name)) throw invalid('name', 'must be a string, a list of strings or a function');
-  const templates = name.map((template) => compileName(template, target, key));
-  return (args, warn) => templates.map((fill) => fill(args, warn));
+  const templates = name.map((template) => compileName(template, label));
+  return (args) => templates.map((fill) => fill(args));
 }
 
 /** All waiting calls share the reason of a shutdown, so it names no lock. */

@@ -22,7 +22,7 @@ const Traced: MethodDecorator = (_target, _key, descriptor: PropertyDescriptor) 
 
 class Orders {
   @SetMetadata('outer', 1)
-  @Locked('orders/:id', { reentrant: true })
+  @Locked('orders/:0', { reentrant: true })
   @SetMetadata('inner', 2)
   @Traced
   async update(id: number, work: (id: number) => unknown): Promise<unknown> {
@@ -34,7 +34,7 @@ class Orders {
     return work();
   }
 
-  @Locked(['orders/:from', 'orders/:to'])
+  @Locked(['orders/:0.from', 'orders/:0.to'])
   async merge(_ids: { from: number; to: number }, work: Work): Promise<unknown> {
     return work();
   }

@@ -65,8 +65,6 @@ export const NEST_SUBJECTS: Readonly<Record<string, Subject>> = {
     ...subject(
       (_client, cluster) => ({
         Locked: applied(cluster, nest.Locked),
-        // oxlint-disable-next-line typescript/no-deprecated -- it is still public
-        WithLock: applied(cluster, nest.WithLock),
         LeaderOnly: applied(cluster, nest.LeaderOnly),
         CronOnce: applied(cluster, nest.CronOnce),
         Partitioned: applied(cluster, (group: string, options: nest.PartitionedOptions) =>
@@ -78,12 +76,6 @@ export const NEST_SUBJECTS: Readonly<Record<string, Subject>> = {
       }),
       {
         Locked: { args: ['a', {}], options: LOCKED, enums: ['mode'], alsoTakes: lockNames },
-        WithLock: {
-          args: ['a', {}],
-          options: LOCKED,
-          enums: ['mode'],
-          alsoTakes: (place, value) => lockNames(place, value) || (place === 'deadlockTimeoutMs' && value === null),
-        },
         LeaderOnly: { args: ['a', {}], options: { autoStart: false, startEarly: true } },
         CronOnce: { args: [SCHEDULE, {}], options: { ...CRON, name: 'a' }, alsoTakes: nullAsOff },
         Partitioned: { args: ['a', { count: 2 }], options: PARTITIONS, alsoTakes: namesFunction },

@@ -19,7 +19,7 @@ import { cluster, useReplicas } from '../test-support/replicas.js';
 useReplicas();
 
 class Orders {
-  @Locked('orders/:id', { waitMs: 50 }) async charge(id: number) {
+  @Locked('orders/:0', { waitMs: 50 }) async charge(id: number) {
     return [id, currentLock().fencingToken];
   }
 }
