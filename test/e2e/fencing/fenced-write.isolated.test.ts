@@ -2,7 +2,7 @@
 import { Client, Query, type PoolClient } from 'pg';
 import type { EntityManager } from 'typeorm';
 import { afterEach, beforeAll, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { fencedWrite, guardFence, StaleFencingTokenError, type SqlRunner } from '@latchkey/sdk';
+import { fencedWrite, guardFence, type SqlRunner } from '@latchkey/sdk';
 import { warnOnce } from '../../../apps/sdk/src/options/option-warnings.js';
 import { queryOnce } from '../../support/postgres.js';
 import { fence, FenceDatabase, insert, NOTE } from './fence-database.js';
