@@ -45,7 +45,7 @@ describe.each(POSTGRES_CLUSTERS)('the files of $name', (release) => {
     const up = start([
       'up',
       '--json',
-      '--data',
+      '--data-dir',
       data,
       '--nodes',
       '1',
