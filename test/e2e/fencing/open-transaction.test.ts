@@ -20,10 +20,11 @@ const TRANSACTIONS: Record<string, (write: Work) => Promise<unknown>> = {
   pg: async (write) => {
     const client = await database.client();
     await client.query('BEGIN');
-    return fencedWrite(client, fence(1), (sql) => write(sql));
+    await fencedWrite(client, fence(1), (sql) => write(sql));
+    await client.query('COMMIT');
   },
   TypeORM: async (write) =>
-    (await database.dataSource()).transaction((manager) => fencedWrite(manager, fence(1), () => write(manager))),
+    (await database.dataSource()).transaction((manager) => fencedWrite(manager, fence(1), (sql) => write(sql))),
   'another fencedWrite': (write) =>
     fencedWrite(database.pool(), fence(1), (outer) => fencedWrite(outer, fence(1), (sql) => write(sql))),
 };

@@ -16,10 +16,12 @@ it.each([undefined, null, '', NaN, {}])('refuses %o in a name', (id) => {
 it.each([['orders/:id'], [':order.id'], ['orders::id'], ['a/:0/:1st'], ['orders/:$é'], [['a/:0', 'b/:id']]])(
   'refuses the name of a parameter where the method is declared: %j',
   (name) => {
-    const declare = () =>
-      class {
+    const declare = () => {
+      class Orders {
         @Locked(name) async pay(_id: string) {}
-      };
+      }
+      return Orders;
+    };
     expect(declare).toThrow(InvalidArgumentError);
     expect(declare).toThrow('Pass a function');
   },
