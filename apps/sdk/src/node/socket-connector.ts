@@ -178,7 +178,10 @@ class SocketConnection implements Connection {
 
   close(): void {
     this.#isOver = true;
+    const isOpening = this.socket.io.engine.readyState === 'opening';
     this.socket.disconnect();
+    // engine.io leaves a connection open until its handshake, which a frozen process never sends.
+    if (isOpening) this.#transport?.close();
   }
 
   #opened(): void {
@@ -202,8 +205,7 @@ class SocketConnection implements Connection {
 
   #end(message: string, error: ErrorBody | null): void {
     if (this.#isOver) return;
-    this.#isOver = true;
-    this.socket.disconnect();
+    this.close();
     this.listener.closed({ message, error });
   }
 }

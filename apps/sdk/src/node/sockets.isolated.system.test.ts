@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { eventually } from '../../../../test/support/eventually.js';
 import { slowLinkTo } from '../../../../test/support/slow-link.js';
@@ -125,6 +127,18 @@ describe('the client over real sockets', () => {
     // What remains are the node's ends.
     await vi.waitFor(() => expect(openSockets()).toBe(hanging.length), { timeout: BEFORE_WEBSOCKET_MS });
     for (const socket of hanging) socket.resume();
+  });
+
+  it('closes a connection that a frozen process has accepted, but never opened', async () => {
+    const server = createServer().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const listener = { opened: vi.fn(), announced: vi.fn(), responses: vi.fn(), watch: vi.fn(), closed: vi.fn() };
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const connection = createSocketConnector().open(url, listener);
+    const [accepted] = (await once(server, 'connection')) as [Socket];
+    await once(accepted, 'data');
+    connection.close();
+    await eventually(() => expect(accepted.destroyed).toBe(true)).finally(() => server.close());
   });
 
   it('says why when no node can be reached', async () => {
