@@ -1,6 +1,6 @@
 const RUNS = ['apps/sdk/src/cron/cron-run.test.ts'];
 const CONTROLS = ['apps/sdk/src/cron/job-handle.test.ts'];
-const RELEASED = ['apps/sdk/src/cron/released-programs.isolated.system.test.ts'];
+const PROGRAMS = ['apps/sdk/src/cron/job-programs.system.test.ts'];
 const FOUND = ['apps/sdk/src/cron/record-changes.test.ts'];
 
 /** Mistakes against the laws of cron jobs and `runOnce`. */
@@ -46,7 +46,7 @@ export const CRON_MUTANTS = [
     file: 'apps/sdk/src/cron/run-machine.ts',
     find: 'run.isInTheWay ?',
     replace: 'run.isInTheWay || !run.job.timeoutMs ?',
-    tests: RELEASED,
+    tests: PROGRAMS,
   },
   {
     id: 'hung-replica-not-shown',
@@ -54,7 +54,7 @@ export const CRON_MUTANTS = [
     file: 'apps/sdk/src/cron/run-machine.ts',
     find: "{ type: 'showStuck', fireTimeMs }",
     replace: "{ type: 'showStuck', fireTimeMs: null }",
-    tests: RELEASED,
+    tests: PROGRAMS,
   },
   {
     id: 'running-hides-failures',

@@ -1,5 +1,5 @@
 import { inBackground } from './waiting/background.js';
-import { checked, REQUIRED_FUNCTION, warningOnly } from './options/option-checks.js';
+import { checked, REQUIRED_FUNCTION } from './options/option-checks.js';
 import { warnOnce } from './options/option-warnings.js';
 
 export type ClientEvents = {
@@ -9,8 +9,6 @@ export type ClientEvents = {
   connected: { readonly endpoint: string };
   disconnected: { readonly endpoint: string; readonly reason: string };
 };
-
-const LISTENER = warningOnly(REQUIRED_FUNCTION);
 
 /** Reports a listener's failure as a process warning. */
 export function warnOfListener(name: string, error: unknown): void {
@@ -25,7 +23,7 @@ export class EventHub<Events extends object> {
 
   /** Returns a function that removes the listener. */
   on<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void {
-    checked('on', 'listener', LISTENER, listener);
+    checked('on', 'listener', REQUIRED_FUNCTION, listener);
     const listeners = this.#listeners.get(name) ?? new Set();
     this.#listeners.set(name, listeners);
     listeners.add(listener);

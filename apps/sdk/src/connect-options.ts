@@ -6,7 +6,7 @@ import { readTls, readToken } from './credentials/read-credentials.js';
 import { InvalidArgumentError } from './errors/latchkey-error.js';
 import { readInstance } from './instance/read-instance.js';
 import type { Latchkey } from './latchkey.js';
-import { CHECKED_LATER, FLAG, OBJECT, optionCheck, SIGNAL } from './options/option-checks.js';
+import { CHECKED_LATER, FLAG, OBJECT, optionCheck, SIGNAL, type Rules } from './options/option-checks.js';
 
 export const DEFAULT_SESSION_TTL_MS = 10_000;
 export const DEFAULT_REQUEST_TIMEOUT_MS = 10_000;
@@ -41,7 +41,7 @@ export type ConnectOptions = {
   readonly platform?: { readonly connect: (settings: ClientSettings, signal?: AbortSignal) => Promise<Latchkey> };
 };
 
-export const checkConnectOptions = optionCheck<ConnectOptions>('connect', {
+export const CONNECT_RULES: Rules<ConnectOptions> = {
   endpoints: CHECKED_LATER,
   token: CHECKED_LATER,
   tls: CHECKED_LATER,
@@ -53,7 +53,9 @@ export const checkConnectOptions = optionCheck<ConnectOptions>('connect', {
   waitForCluster: FLAG,
   signal: SIGNAL,
   platform: CHECKED_LATER,
-});
+};
+
+export const checkConnectOptions = optionCheck<ConnectOptions>('connect', CONNECT_RULES);
 
 /** @throws InvalidArgumentError naming the option */
 export function readSettings(options: ConnectOptions): ClientSettings {

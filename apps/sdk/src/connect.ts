@@ -15,7 +15,7 @@ import { DeferredHeartbeat } from './session/deferred-heartbeat.js';
  * TOO_MANY at the cluster's lease limit; the signal's reason
  */
 export async function connect(options: ConnectOptions): Promise<Latchkey> {
-  options = checkConnectOptions(options);
+  checkConnectOptions(options);
   const settings = readSettings(options);
   options.signal?.throwIfAborted();
   if (options.platform !== undefined) return options.platform.connect(settings, options.signal);

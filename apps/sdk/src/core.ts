@@ -25,7 +25,7 @@ export { hasCode, LatchkeyError, throttleDelayMs } from './errors/latchkey-error
 export { rangeAfter } from './kv/key-range.js';
 export { Latchkey } from './latchkey.js';
 export type { Lock } from './locks/lock.js';
-export { checked, FLAG } from './options/option-checks.js';
+export { CHECKED_LATER, DURATION, FLAG, optionCheck, REQUIRED_LIST, TEXT } from './options/option-checks.js';
 export type { Clock, Timer } from './ports/clock.js';
 export type { Connection, ConnectionListener, Connector } from './ports/connector.js';
 export type { Heartbeat } from './ports/heartbeat.js';

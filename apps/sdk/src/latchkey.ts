@@ -106,7 +106,7 @@ export class Latchkey implements AsyncDisposable {
    * The locks that are held or waited for and whose names begin with `prefix`. `more` is set if the list was cut at
    * 10,000 locks or 3 MiB.
    */
-  listLocks(
+  async listLocks(
     prefix: string = '',
     options: ConsistencyOptions = {},
   ): Promise<{ readonly locks: readonly WireLock[]; readonly more?: true }> {

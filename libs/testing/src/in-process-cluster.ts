@@ -1,7 +1,16 @@
 import { ANONYMOUS, principalOf, type ClusterNode, type NodeService } from '@latchkey/node-service';
 import { MAX_VOTERS, nodeId } from '@latchkey/raft';
 import { connect, InvalidArgumentError, UnavailableError, type ConnectOptions } from '@latchkey/sdk';
-import { checked, FLAG, Latchkey, type ClientSettings } from '@latchkey/sdk-core';
+import {
+  CHECKED_LATER,
+  DURATION,
+  FLAG,
+  Latchkey,
+  optionCheck,
+  REQUIRED_LIST,
+  TEXT,
+  type ClientSettings,
+} from '@latchkey/sdk-core';
 import { CURRENT_BEHAVIOUR, encodeCommandBatch, leaseId } from '@latchkey/state-machine';
 import { ClusterClock, type TimeMode } from './cluster-clock.js';
 import { PeerNetwork } from './peer-network.js';
@@ -30,20 +39,22 @@ export function createTestCluster(options: TestClusterOptions = {}): Promise<Tes
   return startCluster(options, { time: 'real', random: Math.random });
 }
 
-export async function startCluster(
-  { nodes = 3, auth = false, ...others }: TestClusterOptions,
-  platform: Platform,
-): Promise<TestCluster> {
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    throw new InvalidArgumentError(`createTestCluster has no option "${unknown}", only "nodes" and "auth"`);
+const checkOptions = optionCheck<TestClusterOptions>('createTestCluster', { nodes: CHECKED_LATER, auth: FLAG });
+const checkToken = optionCheck<TestTokenOptions>('createToken', {
+  identity: TEXT,
+  grants: REQUIRED_LIST,
+  ttlMs: DURATION,
+});
+
+export async function startCluster(options: TestClusterOptions, platform: Platform): Promise<TestCluster> {
+  const { nodes = 3, auth = false } = checkOptions(options);
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > MAX_VOTERS) {
     throw new InvalidArgumentError(`nodes must be an integer from 1 to ${MAX_VOTERS}`);
   }
   const cluster = new InProcessCluster(nodes, platform);
   try {
     await cluster.start();
-    if (checked('createTestCluster', 'auth', FLAG, auth)) await cluster.enableAuth();
+    if (auth) await cluster.enableAuth();
   } catch (error) {
     await cluster.close();
     throw error;
@@ -89,7 +100,8 @@ class InProcessCluster implements TestCluster {
     this.connectOptions = { ...this.connectOptions, token };
   }
 
-  async createToken({ identity = 'test', grants, ttlMs }: TestTokenOptions): Promise<string> {
+  async createToken(options: TestTokenOptions): Promise<string> {
+    const { identity = 'test', grants, ttlMs } = checkToken(options);
     this.assertOpen();
     const { token } = this.connectOptions;
     if (token === undefined) throw new InvalidArgumentError('createToken needs createTestCluster({ auth: true })');

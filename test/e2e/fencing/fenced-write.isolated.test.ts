@@ -142,13 +142,7 @@ it('warns of a resource that is neither text nor a number', async () => {
   };
   for (const resource of ['a', 42, 42n]) await check(resource);
   expect(warnings()).toEqual([]);
-  await check(Promise.resolve('a'));
-  expect(vi.mocked(warnOnce).mock.calls).toEqual(
-    ['fencedWrite', 'guardFence'].map((call) => [
-      'LATCHKEY_WRONG_TYPE',
-      `${call}(): resource must be a string, but is a Promise`,
-    ]),
-  );
+  await expect(check(Promise.resolve('a'))).rejects.toThrow('resource must be a string, but is a Promise');
 });
 
 it.each(Object.entries(POOLS))('survives the loss of its connection from %s', async (_, source) => {

@@ -21,7 +21,6 @@ const JOINED: Readonly<Record<string, readonly string[]>> = {
   ],
   'it lacks the encryption key': ["'lacks the encryption key'"],
   'it has a different encryption key named': ["'has a different encryption key named'"],
-  'ignores the unknown option': ['() ignores ', '`the unknown option '],
 };
 
 const page = (name: string): string => readSource(`${FOLDER}/${name}.md`);

@@ -73,10 +73,10 @@ export const FIXES_0_7 = [
   {
     id: 'text-false-is-true',
     breaks: "a write with delete: 'false' deletes the setting",
-    file: 'apps/sdk/src/options/option-checks.ts',
-    find: '? false : value',
-    replace: '? value : value',
-    tests: ['apps/sdk/src/options/option-checks.isolated.test.ts', '--testNamePattern=deletes nothing for the text'],
+    file: 'apps/sdk/src/config/config-changes.ts',
+    find: '  delete: FLAG,',
+    replace: '  delete: CHECKED_LATER,',
+    tests: ['apps/sdk/src/options/option-checks.test.ts', '--testNamePattern=deletes nothing for the text'],
     undoes: { release: '0.7.0', fix: "the text 'false' counts as false" },
   },
 ];

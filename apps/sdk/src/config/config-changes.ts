@@ -12,7 +12,7 @@ import type {
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { checkConditions } from '../kv/operation.js';
 import { toJsonBytes } from '../kv/text-codec.js';
-import { checked, FLAG, REQUIRED_LIST, TRUTHY_FLAG } from '../options/option-checks.js';
+import { checked, CHECKED_LATER, FLAG, optionCheck, REQUIRED_LIST } from '../options/option-checks.js';
 import { settingValue } from './config-entry.js';
 import type { Revealable } from './secrets/reveal.js';
 import { secretField } from './secrets/secret-value.js';
@@ -122,18 +122,28 @@ export function wireOptions<Options extends ConfigChangeOptions>(given: Options)
   return { ...options, ifLockHeld: { name, fencingToken } };
 }
 
+const checkWrite = optionCheck<Partial<Record<KeyOfAny<ConfigWrite>, unknown>>>('a write of config.apply', {
+  key: CHECKED_LATER,
+  value: CHECKED_LATER,
+  delete: FLAG,
+  secret: CHECKED_LATER,
+  replace: FLAG,
+  ifRevision: CHECKED_LATER,
+});
+type KeyOfAny<Union> = Union extends unknown ? keyof Union : never;
+
 export function wireWrites(writes: readonly ConfigWrite[]): RequestOf<'configApply'>['changes'] {
   return checked('config.apply', 'writes', REQUIRED_LIST, writes).map(wireWrite);
 }
 
 function wireWrite(given: ConfigWrite): RequestOf<'configApply'>['changes'][number] {
   checkConditions(given);
-  checked('config.apply', 'replace', FLAG, given.replace);
+  given = checkWrite(given);
   const { replace = false, ...plain } = given;
   const write = replace ? given : plain;
   if ('value' in write) return { ...write, value: toJsonBytes(write.value) };
   const { delete: isDeletion, ...rest } = write;
-  if (checked('config.apply', 'delete', TRUTHY_FLAG, isDeletion)) return { ...rest, value: null };
+  if (isDeletion) return { ...rest, value: null };
   throw new InvalidArgumentError(`${write.key}: give a value, or delete: true`, { details: { field: 'value' } });
 }
 

@@ -132,7 +132,7 @@ export class ConfigClient {
 
   async delete(key: string, options: ConfigWriteOptions = {}): Promise<ConfigWritten & { readonly deleted: boolean }> {
     checkConditions(options);
-    CHECK.delete(options);
+    options = CHECK.delete(options);
     if (hasChangeOptions(options)) {
       const { changed, ...written } = await this.#applyOne({ key, delete: true }, options);
       return { ...written, deleted: changed > 0 };
@@ -162,7 +162,7 @@ export class ConfigClient {
     writes: readonly ConfigWrite[],
     options: ConfigChangeOptions & Omit<ReviewOptions, 'dryRun'> = {},
   ): Promise<ConfigPlan> {
-    CHECK.plan(options);
+    options = CHECK.plan(options);
     return {
       warnings: [],
       instances: [],
@@ -220,7 +220,7 @@ export class ConfigClient {
    * @throws CompactedError when that revision is gone; SchemaViolationError
    */
   async rollback(key: string, options: RollbackOptions): Promise<ConfigWritten & StartedRollout> {
-    CHECK.rollback(options);
+    options = CHECK.rollback(options);
     const fullKey = this.#fullKey(key);
     const { revision, rollout, warnings, notes } = await this.rollbackAll({
       ...options,
@@ -234,7 +234,7 @@ export class ConfigClient {
    * @throws CompactedError when the history of any entry does not reach back that far; SchemaViolationError
    */
   async rollbackAll(options: ConfigRollbackOptions): Promise<ReviewedDiff & StartedRollout> {
-    CHECK.rollbackAll(options);
+    options = CHECK.rollbackAll(options);
     const request = { ...wireOptions(options), op: 'configRollback', namespace: this.namespace } as const;
     return reviewedDiff(this.#target, options, await this.requests.call(request, callOptions(this.parts, options)));
   }
@@ -246,7 +246,7 @@ export class ConfigClient {
   async undo(
     options: ConfigUndoOptions = {},
   ): Promise<ReviewedDiff & StartedRollout & { readonly undone: RecordedChange }> {
-    CHECK.undo(options);
+    options = CHECK.undo(options);
     const request = { ...wireOptions(options), op: 'configUndo', namespace: this.namespace } as const;
     const { rollout: _rollout, strict: _strict, ...lookUp } = request;
     const isNamed = options.revision !== undefined || options.dryRun === true;
@@ -277,7 +277,7 @@ export class ConfigClient {
 
   /** Sets how many versions of each entry this namespace keeps; 100 by default. */
   async setRetention(options: { readonly versions: number }): Promise<HistoryCut> {
-    return this.requests.call({ ...options, op: 'configRetention', namespace: this.namespace });
+    return this.requests.call({ ...CHECK.setRetention(options), op: 'configRetention', namespace: this.namespace });
   }
 
   /**

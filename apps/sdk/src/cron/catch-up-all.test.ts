@@ -21,7 +21,7 @@ it('runs missed nights oldest first, and keeps each failed one until it is rerun
   for (const error of ['no bank', 'no paper', undefined]) await fleet.finish(error);
   expect(await fleet.history()).toEqual(['01T03:00 failed', '02T03:00 failed', '03T03:00 succeeded']);
   expect(await fleet.shown()).toBe('failed: failed failed');
-  expect(() => fleet.controls.dismiss(at('02T03:00') as never)).toThrow('takes an object');
+  await expect(fleet.controls.dismiss(at('02T03:00') as never)).rejects.toThrow('takes an object');
   await expect(fleet.controls.dismiss({ fireTime: at('03T03:00') })).rejects.toMatchObject({ code: 'CONFLICT' });
   await fleet.controls.dismiss({ fireTime: at('02T03:00') });
   const rerun = fleet.controls.run();

@@ -7,11 +7,11 @@ import { logTo, type JobLogger } from '../jobs/job-logger.js';
 import { Problems } from '../jobs/problems.js';
 import { childController, untilAborted } from '../waiting/races.js';
 import { callFunction, enclosingEntries, enclosingFrames } from '../locks/call-chain.js';
-import { CHECKED_LATER, optionCheck, TEXT } from '../options/option-checks.js';
+import { CHECKED_LATER, optionCheck } from '../options/option-checks.js';
 import type { StopMode } from '../work/work.js';
 import { doNothing } from './claim-storage.js';
 import type { CronDefinition, CronFunction, CronHost, CronRetry } from './cron-definition.js';
-import { invalid, readFlag, readPolicy, withNamedZone } from './cron-options.js';
+import { invalid, isDisabled, JOB_RULES, readPolicy } from './cron-options.js';
 import { CronScheduler } from './cron-scheduler.js';
 import { ownRequestsOf, type OwnRequest } from './own-requests.js';
 import { parseSchedule } from './schedule.js';
@@ -50,15 +50,7 @@ export interface CronJob extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
-const checkOptions = optionCheck<CronCallOptions>('cron', {
-  timeZone: TEXT,
-  catchUp: CHECKED_LATER,
-  timeoutMs: CHECKED_LATER,
-  retry: CHECKED_LATER,
-  compactHistory: CHECKED_LATER,
-  disabled: CHECKED_LATER,
-  logger: CHECKED_LATER,
-});
+const checkOptions = optionCheck<CronCallOptions>('cron', { ...JOB_RULES, logger: CHECKED_LATER });
 
 export type CronStarter = (
   name: string,
@@ -78,14 +70,13 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
     if (typeof work !== 'function') throw invalid('work', 'cron() takes a name, a schedule and a function');
     const { timeZone = 'UTC' } = options;
     const log = logTo(options.logger);
-    const disabled = typeof options.disabled === 'function' ? options.disabled() : options.disabled;
-    const call = { callee: 'cron', job: name };
-    if (readFlag(call, 'disabled', disabled)) return { name, stop: doNothing, [Symbol.asyncDispose]: doNothing };
+    const policy = readPolicy('cron', options);
+    if (isDisabled('cron', options)) return { name, stop: doNothing, [Symbol.asyncDispose]: doNothing };
     const job = {
       name,
       schedule: parseSchedule(expression, timeZone, `the schedule of the job ${name}`),
-      schedules: [withNamedZone(name, { expression, timeZone }, log)],
-      ...readPolicy(call, options),
+      schedules: [{ expression, timeZone }],
+      ...policy,
       work,
       call: callAsWork(core, name),
     };

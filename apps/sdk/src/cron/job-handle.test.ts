@@ -82,13 +82,11 @@ describe('the status of a job', () => {
     expect(await fleet.history()).toEqual(['01T03:00 to 03T03:00 missed']);
   });
 
-  it.each(['', null])("names the machine's zone for the time zone %j, and replicas that differ", async (timeZone) => {
-    await fleet.add({ timeZone: timeZone as string });
+  it('names replicas whose time zones differ', async () => {
+    await fleet.add({ timeZone: 'Asia/Tokyo' });
     await fleet.add({ timeZone: 'Pacific/Chatham' });
-    expect(fleet.logged).toEqual([expect.stringContaining('each machine uses its own')]);
-    const own = new Intl.DateTimeFormat().resolvedOptions().timeZone;
     expect((await fleet.controls.status())?.problems).toEqual([
-      { kind: 'inconsistent', message: expect.stringContaining(`0 3 * * * ${own} on`) },
+      { kind: 'inconsistent', message: expect.stringContaining('0 3 * * * Asia/Tokyo on') },
     ]);
   });
 });

@@ -4,18 +4,17 @@ import type { ControlOptions, JobControlResult, JobEvent, JobRun, JobSource } fr
 import type { DismissOptions, JobStatus, RunJobOptions } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
 import { withControlStore } from '../jobs/sdk-control-store.js';
-import { kindOf } from '../options/kind-of.js';
-import { CHECKED_LATER, FUNCTION, optionCheck, SIGNAL, warningOnly } from '../options/option-checks.js';
+import { CHECKED_LATER, FUNCTION, optionCheck, SIGNAL } from '../options/option-checks.js';
 import { invalid } from './cron-options.js';
 import { ownRequestsOf } from './own-requests.js';
 
 const WHO = { author: CHECKED_LATER, comment: CHECKED_LATER };
 const checkControl = optionCheck<ControlOptions>('job', WHO);
-const checkDismiss = optionCheck<DismissOptions>('dismiss', { ...WHO, fireTime: CHECKED_LATER }, 'refused');
+const checkDismiss = optionCheck<DismissOptions>('dismiss', { ...WHO, fireTime: CHECKED_LATER });
 const checkRun = optionCheck<RunJobOptions>('run', {
   ...WHO,
   fireTime: CHECKED_LATER,
-  signal: warningOnly(SIGNAL),
+  signal: SIGNAL,
   onProgress: FUNCTION,
 });
 
@@ -53,8 +52,8 @@ export class JobHandle {
    * stuck; check its `outcome`.
    * @throws LatchkeyError with the code `CONFLICT` if no replica can start it, or an earlier request has not ended
    */
-  run(options: RunJobOptions = {}): Promise<JobRun> {
-    options = checkRun(options);
+  async run(options: RunJobOptions = {}): Promise<JobRun> {
+    checkRun(options);
     const requests = ownRequestsOf(this.core);
     const { shutdown } = this.core.work;
     const own = { name: this.name, isDuringShutdown: shutdown.signal.aborted, isLeftToOthers: false };
@@ -64,13 +63,13 @@ export class JobHandle {
   }
 
   /** Skips the job's fire times until `resume()`, also after deploys. A run that has started goes on. */
-  pause(options: ControlOptions = {}): Promise<JobControlResult> {
+  async pause(options: ControlOptions = {}): Promise<JobControlResult> {
     checkControl(options);
     return withControlStore(this.core, (store) => pauseJob(store, this.name, options));
   }
 
   /** Ends a pause. With `catchUp`, the latest skipped fire time then runs, and with `'all'` each of them. */
-  resume(options: ControlOptions = {}): Promise<JobControlResult> {
+  async resume(options: ControlOptions = {}): Promise<JobControlResult> {
     checkControl(options);
     return withControlStore(this.core, (store) => resumeJob(store, this.name, options));
   }
@@ -79,11 +78,8 @@ export class JobHandle {
    * With `catchUp: 'all'`, takes a failed or missed fire time off the job's problems without running it.
    * @throws LatchkeyError with the code `CONFLICT` if there is none
    */
-  dismiss(options: DismissOptions = {}): Promise<void> {
+  async dismiss(options: DismissOptions = {}): Promise<void> {
     checkDismiss(options);
-    // A Date in place of the options, or a misspelt one, must not dismiss every fire time.
-    if (kindOf(options) !== 'Object' || Object.keys(options).some((key) => key !== 'fireTime' && !(key in WHO)))
-      throw invalid('options', 'dismiss() takes an object { fireTime, author, comment }');
     return withControlStore(this.core, (store) => dismissJob(store, this.name, options));
   }
 
@@ -91,7 +87,7 @@ export class JobHandle {
    * Forgets a retired job, with its checkpoints. Its history keeps only who removed it.
    * @throws LatchkeyError with the code `CONFLICT` while a replica schedules or runs it
    */
-  remove(options: ControlOptions = {}): Promise<void> {
+  async remove(options: ControlOptions = {}): Promise<void> {
     checkControl(options);
     return withControlStore(this.core, (store) => removeJob(store, this.name, options));
   }

@@ -143,14 +143,9 @@ describe('guardFence', () => {
     expect([database.states, warnings()]).toEqual([['committed'], []]);
   });
 
-  it.each([
-    ['a', []],
-    [42, []],
-    [42n, []],
-    [undefined, ['WRONG_TYPE']],
-  ])('with the resource %s warns of %j', async (resource, expected) => {
+  it('takes a text or a number as the resource, and refuses undefined', async () => {
     await client.query('BEGIN');
-    await guardFence(client, Object({ resource, token: 1 }));
-    expect(warnings()).toEqual(expected);
+    for (const resource of ['a', 42, 42n]) await guardFence(client, Object({ resource, token: 1 }));
+    await expect(guardFence(client, Object({ token: 1 }))).rejects.toThrow('resource must be a string');
   });
 });

@@ -1,5 +1,4 @@
 import type { Consistency, WireEvent, WireRange } from '@latchkey/contracts';
-import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { CHECKED_LATER, FLAG, NUMBER, optionCheck, SIGNAL } from '../options/option-checks.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { unlessAborted } from '../waiting/races.js';
@@ -50,13 +49,13 @@ export type KvEvent = {
 };
 
 const READ = { revision: CHECKED_LATER, consistency: CHECKED_LATER };
-const checkGet = optionCheck<ReadOptions>('kv.get', READ, 'refused');
-const checkRange = optionCheck<RangeOptions>(
-  'kv.range',
-  { ...READ, limit: CHECKED_LATER, keysOnly: CHECKED_LATER },
-  'refused',
+const checkGet = optionCheck<ReadOptions>('kv.get', READ);
+const checkRange = optionCheck<RangeOptions>('kv.range', { ...READ, limit: CHECKED_LATER, keysOnly: CHECKED_LATER });
+const checkScan = optionCheck<ScanOptions>(
+  'kv.scan',
+  { ...READ, keysOnly: CHECKED_LATER, signal: SIGNAL },
+  { limit: 'leave the loop, or use kv.range()' },
 );
-const checkScan = optionCheck<ScanOptions>('kv.scan', { ...READ, keysOnly: CHECKED_LATER, signal: SIGNAL }, 'refused');
 const checkWatch = optionCheck<KvWatchOptions>('kv.watch', { fromRevision: NUMBER, previous: FLAG, signal: SIGNAL });
 
 /**
@@ -74,7 +73,7 @@ export class KvClient {
    * @throws RevisionMismatchError if `ifRevision` does not match; InvalidArgumentError if it is passed as undefined
    */
   put(key: string, value: ValueInput, options?: PutOptions): Promise<KvPutResult> {
-    if (options !== undefined) checkPut(options);
+    if (options !== undefined) options = checkPut(options);
     const request = { op: 'put', key, value: toBytes(value), ...options } as const;
     if (options?.previous === true) {
       return this.requests
@@ -93,7 +92,7 @@ export class KvClient {
 
   /** Deletes a key, or everything in a range, as one revision. If no key matches, `deleted` is 0. */
   async delete(keyOrRange: string | WireRange, options: DeleteOptions = {}): Promise<KvDeleteResult> {
-    checkDelete(options);
+    options = checkDelete(options);
     const result = await this.requests.call({ op: 'delete', range: toRange(keyOrRange), ...options });
     const { revision, deleted, previous } = result;
     if (previous === undefined) return { revision, deleted };
@@ -112,10 +111,6 @@ export class KvClient {
    */
   async *scan(range: WireRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry> {
     const { signal, ...read } = checkScan(options);
-    if ('limit' in read && read.limit !== undefined)
-      throw new InvalidArgumentError('kv.scan() has no limit; leave the loop, or use kv.range()', {
-        details: { field: 'limit' },
-      });
     // The copy keeps later pages from a change by the caller. The node refuses what is no range.
     const pages = pagesOf(this.requests, typeof range === 'object' ? toRange({ ...range }) : range, read);
     let epoch: number | undefined;

@@ -39,32 +39,37 @@ export function checkConditions(options: { readonly ifRevision?: number }): void
 }
 
 const WRITE = { ifRevision: CHECKED_LATER, previous: CHECKED_LATER };
-const checkPutOptions = optionCheck<PutOptions>('put', { ...WRITE, lease: NOT_UNDEFINED }, 'refused');
-const checkDeleteOptions = optionCheck<DeleteOptions>('delete', WRITE, 'refused');
-const checkRange = optionCheck<OperationRangeOptions>(
-  'operation.range',
-  { limit: CHECKED_LATER, keysOnly: CHECKED_LATER },
-  'refused',
-);
+const checkPutOptions = optionCheck<PutOptions>('put', { ...WRITE, lease: NOT_UNDEFINED });
+const checkDeleteOptions = optionCheck<DeleteOptions>('delete', WRITE);
+const checkRange = optionCheck<OperationRangeOptions>('operation.range', {
+  limit: CHECKED_LATER,
+  keysOnly: CHECKED_LATER,
+});
 
-export function checkPut(options: PutOptions): void {
+const checkParts = optionCheck<TransactionParts>('operation.txn', {
+  compare: CHECKED_LATER,
+  success: CHECKED_LATER,
+  failure: CHECKED_LATER,
+});
+
+export function checkPut(options: PutOptions): PutOptions {
   checkConditions(options);
-  checkPutOptions(options);
+  return checkPutOptions(options);
 }
 
-export function checkDelete(options: DeleteOptions): void {
+export function checkDelete(options: DeleteOptions): DeleteOptions {
   checkConditions(options);
-  checkDeleteOptions(options);
+  return checkDeleteOptions(options);
 }
 
 /** Builds the operations for `kv.txn().then(…)` and `.else(…)`. */
 export const operation = {
   put: (key: string, value: ValueInput, options: PutOptions = {}): WireOperation => {
-    checkPut(options);
+    options = checkPut(options);
     return { op: 'put', key, value: toBytes(value), ...options };
   },
   delete: (keyOrRange: string | WireRange, options: DeleteOptions = {}): WireOperation => {
-    checkDelete(options);
+    options = checkDelete(options);
     return { op: 'delete', range: toRange(keyOrRange), ...options };
   },
   get: (key: string): WireOperation => ({ op: 'range', range: { key } }),
@@ -73,7 +78,7 @@ export const operation = {
     range,
     ...checkRange(options ?? {}),
   }),
-  txn: (parts: TransactionParts): WireOperation => ({ op: 'txn', ...parts }),
+  txn: (parts: TransactionParts): WireOperation => ({ op: 'txn', ...checkParts(parts) }),
 } as const;
 
 /** Leaves out undefined fields, as the wire does: the fields that a range has decide its kind. */

@@ -1,5 +1,4 @@
 import { InvalidArgumentError, LockNotHeldError } from '../errors/latchkey-error.js';
-import { checked, DURATION } from '../options/option-checks.js';
 import type { Clock } from '../ports/clock.js';
 import { inBackground } from '../waiting/background.js';
 import type { Sleeps } from '../waiting/sleeps.js';
@@ -8,18 +7,16 @@ import type { Sleeps } from '../waiting/sleeps.js';
 const MAX_SLEEP_MS = 2 ** 31 - 1;
 
 /**
- * Returns `maxHoldMs` as a number, or undefined for no limit.
+ * Returns `maxHoldMs`, or undefined for no limit.
  * @throws InvalidArgumentError
  */
 export function checkMaxHold(call: string, given: unknown): number | undefined {
-  if (given === undefined) return undefined;
-  const limitMs = DURATION.repair?.(given);
-  if (typeof limitMs !== 'number' || !(limitMs > 0))
-    throw new InvalidArgumentError('maxHoldMs must be a number of milliseconds above 0, or Infinity for no limit', {
-      details: { field: 'maxHoldMs' },
-    });
-  checked(call, 'maxHoldMs', DURATION, given);
-  return limitMs === Infinity ? undefined : limitMs;
+  if (given === undefined || given === Infinity) return undefined;
+  if (typeof given === 'number' && given > 0) return given;
+  throw new InvalidArgumentError(
+    `${call}(): maxHoldMs must be a number of milliseconds above 0, or Infinity for no limit`,
+    { details: { field: 'maxHoldMs' } },
+  );
 }
 
 /** The time that `maxHoldMs` leaves a hold. */

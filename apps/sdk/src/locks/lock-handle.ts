@@ -1,16 +1,17 @@
 import type { LockHold, LockKindFields, WireLock } from '@latchkey/contracts';
 import { fromJsonBytes, toJsonBytes } from '../kv/text-codec.js';
-import { hasCode } from '../errors/latchkey-error.js';
+import { hasCode, InvalidArgumentError } from '../errors/latchkey-error.js';
 import {
+  adviceFor,
   checked,
   CHECKED_LATER,
   DURATION,
   optionCheck,
   REQUIRED_FUNCTION,
   SIGNAL,
+  type Advice,
   type Rules,
 } from '../options/option-checks.js';
-import { warnOnce } from '../options/option-warnings.js';
 import { CONSISTENCY_RULES, consistencyField, type ConsistencyOptions } from '../requests/read-consistency.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { QueueClient } from './queue-client.js';
@@ -51,9 +52,22 @@ export type LockSpec = {
 export type LockContext = { readonly signal: AbortSignal; readonly fencingToken: number; readonly lock: Lock };
 
 export const WAIT_RULES: Rules<WaitOptions> = { waitMs: DURATION, signal: SIGNAL, owner: CHECKED_LATER };
+/** For the call that makes a handle. */
+export const OF_ACQUIRE: Advice = adviceFor(
+  ['maxHoldMs', 'weight', ...Object.keys(WAIT_RULES)],
+  'pass it to acquire() or run()',
+);
+const OF_HANDLE: Advice = adviceFor(
+  ['reentrant', 'lockDelayMs', 'deadlockTimeoutMs', 'permits', 'fence'],
+  'pass it beside the name, as in lock(name, options)',
+);
 const ACQUIRE = { ...WAIT_RULES, maxHoldMs: CHECKED_LATER };
-export const checkAcquire = optionCheck<AcquireOptions>('acquire', ACQUIRE);
-const checkWeighted = optionCheck<SemaphoreAcquireOptions>('acquire', { ...ACQUIRE, weight: CHECKED_LATER });
+export const checkAcquire = optionCheck<AcquireOptions>('acquire() or run', ACQUIRE, OF_HANDLE);
+const checkWeighted = optionCheck<SemaphoreAcquireOptions>(
+  'acquire() or run',
+  { ...ACQUIRE, weight: CHECKED_LATER },
+  OF_HANDLE,
+);
 const checkInspect = optionCheck<ConsistencyOptions>('inspect', CONSISTENCY_RULES);
 
 /** A lock of any kind, by its name: `latchkey.lock('orders/42')`. Costs nothing until it is used. */
@@ -111,7 +125,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
   }
 
   /** Returns the `holders` and the waiters (`queue`), each with its `lease`, `owner`, `mode` and `fencingToken`. */
-  inspect(options: ConsistencyOptions = {}): Promise<WireLock> {
+  async inspect(options: ConsistencyOptions = {}): Promise<WireLock> {
     return this.requests.call({
       op: 'lockInspect',
       space: 'locks',
@@ -190,8 +204,10 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
 
 /** The options of `tryAcquire`. */
 export function withoutWait(given: AcquireOptions): AcquireOptions {
-  if (Object.hasOwn(given, 'waitMs'))
-    warnOnce('LATCHKEY_UNKNOWN_OPTION', 'tryAcquire() ignores "waitMs"; use acquire() to wait');
+  if (given.waitMs !== undefined)
+    throw new InvalidArgumentError('tryAcquire() has no option "waitMs"; use acquire() to wait', {
+      details: { field: 'waitMs' },
+    });
   return { ...given, waitMs: 0 };
 }
 

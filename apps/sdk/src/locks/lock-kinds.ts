@@ -6,6 +6,7 @@ import type { QueueClient } from './queue-client.js';
 import {
   checkAcquire,
   LockHandle,
+  OF_ACQUIRE,
   type AcquireOptions,
   type LockSpec,
   type SemaphoreAcquireOptions,
@@ -35,10 +36,10 @@ export type ReadWriteLock = {
 type Client = { readonly queues: QueueClient; readonly requests: RequestPort };
 
 const KNOWN = { reentrant: FLAG, lockDelayMs: CHECKED_LATER, deadlockTimeoutMs: CHECKED_LATER };
-const checkLock = optionCheck<LockOptions>('lock', KNOWN);
-const checkReadWrite = optionCheck<LockOptions>('rwLock', KNOWN);
-const checkLockAll = optionCheck<LockOptions>('lockAll', KNOWN);
-const checkSemaphore = optionCheck<SemaphoreOptions>('semaphore', { permits: CHECKED_LATER, ...KNOWN });
+const checkLock = optionCheck<LockOptions>('lock', KNOWN, OF_ACQUIRE);
+const checkReadWrite = optionCheck<LockOptions>('rwLock', KNOWN, OF_ACQUIRE);
+const checkLockAll = optionCheck<LockOptions>('lockAll', KNOWN, OF_ACQUIRE);
+const checkSemaphore = optionCheck<SemaphoreOptions>('semaphore', { permits: CHECKED_LATER, ...KNOWN }, OF_ACQUIRE);
 
 export function exclusiveLock({ queues, requests }: Client, name: string, options: LockOptions): LockHandle {
   checkLock(options);

@@ -1,5 +1,5 @@
 import { Global, Module, type DynamicModule } from '@nestjs/common';
-import { checked, REQUIRED_LIST } from '../options/option-checks.js';
+import { checked, CHECKED_LATER, FUNCTION, optionCheck, REQUIRED_LIST } from '../options/option-checks.js';
 import { ClientFactory } from './application/client-factory.js';
 import { LatchkeyCoreModule } from './application/core.module.js';
 import type { LiveConfigOptions } from './config/config-source.js';
@@ -12,6 +12,15 @@ import {
   type LatchkeyModuleAsyncOptions,
   type LatchkeyModuleOptions,
 } from './module-options.js';
+
+const checkAsync = optionCheck<LatchkeyModuleAsyncOptions>('LatchkeyModule.forRootAsync', {
+  imports: CHECKED_LATER,
+  inject: CHECKED_LATER,
+  useFactory: FUNCTION,
+  useClass: FUNCTION,
+  useExisting: CHECKED_LATER,
+  provideInjectionTokensFrom: CHECKED_LATER,
+});
 
 /** One instance for each `forRoot`. */
 @Global()
@@ -36,7 +45,7 @@ export class LatchkeyModule {
 
   /** Like `forRoot`, with options from `useFactory`, `useClass` or `useExisting`. */
   static forRootAsync(options: LatchkeyModuleAsyncOptions): DynamicModule {
-    const { providers = [], ...module } = LatchkeyOptionsModule.registerAsync(options);
+    const { providers = [], ...module } = LatchkeyOptionsModule.registerAsync(checkAsync(options));
     for (const provider of providers) if ('useFactory' in provider) DECLARED_OPTIONS.add(provider.useFactory);
     const root = { ...module, providers: [...providers, uniqueModuleProvider()], exports: [LATCHKEY_OPTIONS] };
     return { module: LatchkeyModule, imports: [root] };

@@ -4,8 +4,9 @@ import {
   type ConfigurableModuleCls,
   type Provider,
 } from '@nestjs/common';
-import type { ConnectOptions } from '../connect-options.js';
+import { CONNECT_RULES, type ConnectOptions } from '../connect-options.js';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { CHECKED_LATER, FLAG, optionCheck } from '../options/option-checks.js';
 
 const MAX_SHUTDOWN_TIMEOUT_MS = 24 * 60 * 60 * 1000;
 
@@ -51,18 +52,23 @@ export const DECLARED_OPTIONS: WeakSet<object> = new WeakSet();
  */
 export const uniqueModuleProvider = (): Provider => ({ provide: 'LATCHKEY_MODULE_ID', useValue: crypto.randomUUID() });
 
-/** @throws InvalidArgumentError for one of the module's own options */
-export function connectOptionsOf({
-  shutdownTimeoutMs = 0,
-  runJobs = true,
-  waitForClientWork = false,
-  clientJobsAtShutdown = waitForClientWork ? 'wait' : 'keep',
-  ...options
-}: LatchkeyModuleOptions): ConnectOptions {
-  // The text of an environment variable would count as true.
-  for (const [field, value] of Object.entries({ runJobs, waitForClientWork }))
-    if (typeof value !== 'boolean')
-      throw new InvalidArgumentError(`${field} must be true or false`, { details: { field } });
+const checkOptions = optionCheck<LatchkeyModuleOptions>('LatchkeyModule.forRoot', {
+  ...CONNECT_RULES,
+  shutdownTimeoutMs: CHECKED_LATER,
+  runJobs: FLAG,
+  clientJobsAtShutdown: CHECKED_LATER,
+  waitForClientWork: FLAG,
+});
+
+/** @throws InvalidArgumentError for an unknown option, or for a wrong value of one of the module's own */
+export function connectOptionsOf(given: LatchkeyModuleOptions): ConnectOptions {
+  const {
+    shutdownTimeoutMs = 0,
+    runJobs: _runJobs,
+    waitForClientWork = false,
+    clientJobsAtShutdown = waitForClientWork ? 'wait' : 'keep',
+    ...options
+  } = checkOptions(given);
   if (waitForClientWork && clientJobsAtShutdown === 'keep')
     throw new InvalidArgumentError(
       "waitForClientWork stops the jobs that clientJobsAtShutdown: 'keep' would keep; remove one",

@@ -148,7 +148,7 @@ describe('before the function', () => {
   });
 });
 
-it('refuses a foreign key, and warns of an unknown option, but not of a result that it has stored', async () => {
+it('refuses a foreign key, and does not warn of a result that it has stored', async () => {
   const { a, work } = await start();
   const warn = vi
     .spyOn(process, 'emitWarning')
@@ -157,8 +157,6 @@ it('refuses a foreign key, and warns of an unknown option, but not of a result t
   await a.kv.put('once/mine', '{}');
   await expect(a.runOnce('mine', work)).rejects.toMatchObject({ details: { field: 'name' } });
   expect([await a.runOnce(randomUUID(), work, { waitMs: 9_000 }), warn.mock.calls]).toEqual(['a', []]);
-  await a.runOnce('m', work, { [randomUUID()]: 1 });
-  expect(warn.mock.lastCall?.[0]).toContain('forMs, waitMs, signal, onSkip');
 });
 
 describe('after the function', () => {

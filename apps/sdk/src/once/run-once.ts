@@ -68,7 +68,7 @@ export class OnceRunner {
   }
 
   async run(name: string, work: Work, options: RunOnceOptions): Promise<unknown> {
-    options = checkOptions(options);
+    checkOptions(options);
     checkArguments(name, work, options);
     const { result, resultError } = await this.#recordOf(name, work, options);
     if (resultError !== undefined)

@@ -3,7 +3,7 @@ import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import type { JobLogger } from '../jobs/job-logger.js';
 import { stringifyExactly } from '../kv/exact-json.js';
 import { kindOf } from '../options/kind-of.js';
-import { CHECKED_LATER, optionCheck } from '../options/option-checks.js';
+import { CHECKED_LATER, optionCheck, type Rules } from '../options/option-checks.js';
 
 export const MAX_PARTITIONS = 10_000;
 export const MAX_GROUP_BYTES = 128;
@@ -49,7 +49,7 @@ export type PartitionSettings = {
   readonly workingAfterMs: number | null;
 };
 
-const checkOptions = optionCheck<PartitionOptions>('partitions', {
+export const PARTITION_RULES: Rules<Omit<PartitionOptions, 'logger'>> = {
   count: CHECKED_LATER,
   names: CHECKED_LATER,
   owner: CHECKED_LATER,
@@ -57,8 +57,8 @@ const checkOptions = optionCheck<PartitionOptions>('partitions', {
   max: CHECKED_LATER,
   refreshMs: CHECKED_LATER,
   workingAfterMs: CHECKED_LATER,
-  logger: CHECKED_LATER,
-});
+};
+const checkOptions = optionCheck<PartitionOptions>('partitions', { ...PARTITION_RULES, logger: CHECKED_LATER });
 
 export const invalid = (field: string, problem: string): InvalidArgumentError =>
   new InvalidArgumentError(`${field} ${problem}`, { details: { field } });

@@ -25,9 +25,6 @@ export const numberAsKey: Evident = (place, value) => place === 0 && Number.isFi
 /** For an argument that may be left out. */
 export const optionalKey: Evident = (place, value) => place === 0 && (value === undefined || Number.isFinite(value));
 const optionalFirst: Evident = (place, value) => place === 0 && value === undefined;
-/** Null turns these options of a job off. */
-export const nullAsOff: Evident = (place, value) =>
-  value === null && ['timeoutMs', 'disabled', 'retry', 'compactHistory'].includes(String(place));
 export const namesFunction: Evident = (place, value) => place === 'names' && typeof value === 'function';
 
 export const FILE: string = join(tmpdir(), `latchkey-${crypto.randomUUID()}.json`);
@@ -121,7 +118,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
       election: { args: ['a'], alsoTakes: numberAsKey },
       partitions: { args: ['a', { count: 2 }], options: { ...PARTITIONS, logger }, alsoTakes: namesFunction },
       runOnce: { args: ['a', work, {}], options: { forMs: 1, waitMs: 1, signal, onSkip: work } },
-      cron: { args: ['a', SCHEDULE, work, {}], options: { ...CRON, logger }, alsoTakes: nullAsOff },
+      cron: { args: ['a', SCHEDULE, work, {}], options: { ...CRON, logger } },
       job: { args: ['a'] },
       config: { args: ['a'] },
       layers: { args: [['a']] },
@@ -310,8 +307,13 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
       set: {
         args: [{ key: 'a', value: 1 }],
         options: { key: 'a', value: ANY_JSON, ifRevision: 1, replace: true, secret: false },
+        otherOptions: ['delete'],
       },
-      delete: { args: [{ key: 'a', delete: true }], options: { key: 'a', delete: true } },
+      delete: {
+        args: [{ key: 'a', delete: true }],
+        options: { key: 'a', delete: true },
+        otherOptions: ['value', 'ifRevision', 'replace', 'secret'],
+      },
     },
   ),
   LayeredConfig: subject(

@@ -22,6 +22,8 @@ export type Sample<Args extends readonly unknown[]> = {
   readonly enums?: readonly (string | number)[];
   /** The options that must not be undefined. */
   readonly needs?: readonly (string | number)[];
+  /** The call's options that another sample covers. */
+  readonly otherOptions?: readonly string[];
   /** Whether a value of another type than the sample has an evident meaning. */
   readonly alsoTakes?: (place: string | number, value: unknown) => boolean;
 } & (Required<Args> extends readonly [...unknown[], infer Last]
@@ -45,6 +47,8 @@ export type AnySample = {
   readonly args: readonly unknown[];
   readonly options?: object | 'none';
   readonly needs?: readonly (string | number)[];
+  /** The call's options that another sample covers. */
+  readonly otherOptions?: readonly string[];
   readonly enums?: readonly (string | number)[];
   readonly alsoTakes?: (place: string | number, value: unknown) => boolean;
 };
@@ -69,6 +73,22 @@ export function mistakesOf({ args, options = 'none', enums = [], needs = [], als
     ...inOptions.flatMap(([name, valid]) =>
       at(name, valid, (value) => args.with(last, { ...Object(args[last]), [name]: value })),
     ),
+  ];
+}
+
+/**
+ * Calls with one option that the call does not have: a slip in one of its own, or one of another call.
+ */
+export function unknownOptionsOf({ args, options = 'none', otherOptions = [] }: AnySample, others: object): Attempt[] {
+  if (options === 'none') return [];
+  const attempt = (name: string, value: unknown): Attempt[] =>
+    name in options || otherOptions.includes(name)
+      ? []
+      : [{ place: name, label: name, args: args.with(args.length - 1, { ...Object(args.at(-1)), [name]: value }) }];
+  const slipsOf = (name: string): string[] => [name.toLowerCase(), name.slice(0, -1), name.replace(/Ms$/, '')];
+  return [
+    ...Object.entries(options).flatMap(([name, value]) => slipsOf(name).flatMap((slip) => attempt(slip, value))),
+    ...Object.entries(others).flatMap(([name, value]) => attempt(name, value)),
   ];
 }
 

@@ -77,7 +77,7 @@ export class LayeredConfig {
   /** The changes of the view from now on. Changes in quick succession may be merged; those with one `revision` belong together. */
   watch<Value = unknown>(prefix: string = '', options: WatchOptions = {}): WatchStream<LayeredChange<Value>> {
     checked('layers.watch', 'prefix', KEY_PART, prefix);
-    options = checkWatch(options);
+    checkWatch(options);
     const feed = new LayersFeed<Value>(
       this.#parts((keyPrefix) => ({ prefix: keyPrefix + prefix }), options),
       this.namespaces,

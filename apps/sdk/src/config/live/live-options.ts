@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
-import { CHECKED_LATER, FLAG, optionCheck, SIGNAL, TEXT } from '../../options/option-checks.js';
+import { CHECKED_LATER, FLAG, FUNCTION, optionCheck, SIGNAL, TEXT, type Rules } from '../../options/option-checks.js';
 import type { ConfigParts } from '../config-parts.js';
 import type { RevealOptions } from '../secrets/reveal.js';
 import type { ConfigValidator } from './validation.js';
@@ -38,30 +38,25 @@ export type LiveConfigParts<Value> = ConfigParts & {
   readonly options: LiveOptions<Value>;
 };
 
-/** Node would read a number as a file descriptor. */
-const FILE = { ...TEXT, repair: (value: unknown) => (typeof value === 'number' ? undefined : value) };
-
-const checkTypes = optionCheck<LiveOptions<object>>('config.live', {
+export const LIVE_RULES: Rules<LiveOptions<object>> = {
   signal: SIGNAL,
   validate: CHECKED_LATER,
-  apply: CHECKED_LATER,
-  health: CHECKED_LATER,
+  apply: FUNCTION,
+  health: FUNCTION,
   hookTimeoutMs: CHECKED_LATER,
-  report: CHECKED_LATER,
-  lastKnownGoodFile: FILE,
+  report: FLAG,
+  lastKnownGoodFile: TEXT,
   lastKnownGoodSecrets: FLAG,
   reveal: FLAG,
-});
+};
+const checkTypes = optionCheck<LiveOptions<object>>('config.live', LIVE_RULES);
 
 /** @throws InvalidArgumentError */
 export function checkLiveOptions<Value extends object>(given: LiveOptions<Value>): LiveOptions<Value> {
   const options = checkTypes(given);
   const { health, hookTimeoutMs, report } = options;
-  for (const name of ['apply', 'health'] as const)
-    if (options[name] !== undefined && typeof options[name] !== 'function') refuse(name, 'must be a function');
   if (hookTimeoutMs !== undefined && !(Number.isFinite(hookTimeoutMs) && hookTimeoutMs > 0))
     refuse('hookTimeoutMs', 'must be a positive number');
-  if (report !== undefined && typeof report !== 'boolean') refuse('report', 'must be true or false');
   if (report === false && health !== undefined)
     refuse('health', 'is never asked of settings that take no part in roll-outs');
   return options;

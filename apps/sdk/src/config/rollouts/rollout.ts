@@ -9,7 +9,7 @@ import {
 } from '@latchkey/contracts';
 import { brandError } from '../../errors/error-brand.js';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
-import { optionCheck, SIGNAL, TRUTHY_FLAG } from '../../options/option-checks.js';
+import { optionCheck, SIGNAL, FLAG } from '../../options/option-checks.js';
 import { configDiff, type ConfigChangeOptions, type ConfigDifference } from '../config-changes.js';
 import type { ConfigParts } from '../config-parts.js';
 import { poll } from './poll.js';
@@ -29,7 +29,7 @@ type FollowOptions = { readonly signal?: AbortSignal };
 const checkFollow = optionCheck<FollowOptions>('rollout.progress', { signal: SIGNAL });
 const checkDone = optionCheck<FollowOptions & { readonly applied?: boolean }>('rollout.done', {
   signal: SIGNAL,
-  applied: TRUTHY_FLAG,
+  applied: FLAG,
 });
 
 /** A roll-out was aborted, and has changed no stored setting. `rollout.abort` has the cause. */

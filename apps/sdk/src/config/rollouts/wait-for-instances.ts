@@ -1,7 +1,7 @@
 import { DEFAULT_ROLLOUT_TIMEOUT_MS, type ReaderStatus } from '@latchkey/contracts';
 import { brandError } from '../../errors/error-brand.js';
 import { InvalidArgumentError, LatchkeyError } from '../../errors/latchkey-error.js';
-import { CHECKED_LATER, optionCheck, SIGNAL, TRUTHY_FLAG } from '../../options/option-checks.js';
+import { CHECKED_LATER, optionCheck, SIGNAL, FLAG } from '../../options/option-checks.js';
 import type { ConfigParts } from '../config-parts.js';
 import { poll } from './poll.js';
 
@@ -33,7 +33,7 @@ export type NotAcceptedProblem = 'rejected' | 'silent' | 'gone';
 const checkOptions = optionCheck<WaitForInstancesOptions>('config.waitForInstances', {
   timeoutMs: CHECKED_LATER,
   signal: SIGNAL,
-  allowStarting: TRUTHY_FLAG,
+  allowStarting: FLAG,
   applyTimeoutMs: CHECKED_LATER,
   maxSilenceMs: CHECKED_LATER,
 });

@@ -109,7 +109,7 @@ describe('hooks in Nest', () => {
       /@ApplyConfig on Lonely.apply would never run: import.*"other"/,
     );
     await expect(start(withPool({ report: false }))).rejects.toThrow('@ConfigHealth on Pool.health would never run');
-    await expect(start(withPool({ health: 'yes' as never }))).rejects.toThrow('health must be a function');
+    expect(() => withPool({ health: 'yes' as never })).toThrow('health must be a function');
     await (await cluster.connect()).config('app').set('limits/max', 101);
     await expect(start(withPool())).rejects.toThrow('too many');
   });

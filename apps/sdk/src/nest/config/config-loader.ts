@@ -1,12 +1,16 @@
 import timers from 'node:timers';
 import type { ConnectOptions } from '../../connect-options.js';
 import { rethrowWithMissingGrants } from '../../jobs/access.js';
+import { optionCheck } from '../../options/option-checks.js';
 import { ClientFactory } from '../application/client-factory.js';
 import { connectAtStart } from '../application/waiting-start.js';
-import { configGrants, openLive, withoutFile, type LiveConfigOptions } from './config-source.js';
+import { connectOptionsOf } from '../module-options.js';
+import { configGrants, openLive, SOURCE_RULES, withoutFile, type LiveConfigOptions } from './config-source.js';
 
 // Captured at import, so that a test's fake timers do not stop the loader.
 const { setImmediate } = timers;
+
+const checkOptions = optionCheck<LiveConfigOptions>('latchkeyConfigLoader', SOURCE_RULES);
 
 /**
  * Returns a factory for `ConfigModule.forRoot({ load })` or `registerAs` that reads the settings once, at start. It uses a connection
@@ -18,6 +22,7 @@ export function latchkeyConfigLoader<Value extends object = Record<string, unkno
   connection: ConnectOptions | (() => ConnectOptions),
   options: LiveConfigOptions<Value>,
 ): () => Promise<Value> {
+  checkOptions(options);
   // `ConfigModule` injects nothing into a factory, but Nest calls it as a method of its provider.
   return async function (this: unknown): Promise<Value> {
     // Nest builds the `ClientFactory` in the same turn of the event loop.
@@ -27,7 +32,9 @@ export function latchkeyConfigLoader<Value extends object = Record<string, unkno
     const source = factory?.hasTestBackend === true ? withoutFile(readOnce) : readOnce;
     const client = await connectAtStart({
       waitForCluster: source.lastKnownGoodFile === undefined,
-      ...((await factory?.redirection()) ?? (typeof connection === 'function' ? connection() : connection)),
+      // A program may pass the options of its module.
+      ...((await factory?.redirection()) ??
+        connectOptionsOf(typeof connection === 'function' ? connection() : connection)),
     });
     try {
       const live = await openLive(client, { ...source, report: false });

@@ -1,9 +1,10 @@
 import type { ConfigClient } from '../../config/config-client.js';
 import type { LayeredConfig } from '../../config/layers/layered-config.js';
 import type { LiveConfig } from '../../config/live-config.js';
-import type { LiveOptions } from '../../config/live/live-options.js';
+import { LIVE_RULES, type LiveOptions } from '../../config/live/live-options.js';
 import type { NeededGrant } from '../../jobs/grant-commands.js';
 import type { Latchkey } from '../../latchkey.js';
+import { CHECKED_LATER, TEXT, type Rules } from '../../options/option-checks.js';
 import { warnIfUnconnected } from '../application/waiting-start.js';
 import type { ProviderHooks } from './provider-hooks.js';
 
@@ -15,6 +16,8 @@ export type LiveConfigOptions<Value extends object = object> = LiveOptions<Value
   /** The path of the settings in the namespace. Default: the whole namespace. */
   readonly path?: string;
 };
+
+export const SOURCE_RULES: Rules<LiveConfigOptions> = { namespace: CHECKED_LATER, path: TEXT, ...LIVE_RULES };
 
 /** The options of `forFeature`, by the factory of their provider. */
 export const FEATURE_OPTIONS: WeakMap<object, LiveConfigOptions> = new WeakMap();

@@ -2,12 +2,20 @@ import { Inject, type FactoryProvider } from '@nestjs/common';
 import { ListenerError, type LiveConfig as LiveObject } from '../../config/live-config.js';
 import { checkLiveOptions } from '../../config/live/live-options.js';
 import { hasCode } from '../../errors/latchkey-error.js';
+import { optionCheck } from '../../options/option-checks.js';
 import { ClientFactory } from '../application/client-factory.js';
 import { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { failStart } from '../application/needed-grants.js';
 import { logFailure, logger } from '../logging.js';
 import { NEEDS_MODULE } from '../method-wrapper.js';
-import { FEATURE_OPTIONS, openLive, withoutFile, type LiveConfigOptions, type Namespaces } from './config-source.js';
+import {
+  FEATURE_OPTIONS,
+  openLive,
+  SOURCE_RULES,
+  withoutFile,
+  type LiveConfigOptions,
+  type Namespaces,
+} from './config-source.js';
 import { HOOKED_TOKENS, ProviderHooks } from './provider-hooks.js';
 
 /** The injected object. It shares the decorator's name, so one import serves both. */
@@ -23,8 +31,10 @@ export function getLiveConfigToken(namespace: Namespaces, path: string = ''): st
   return `LatchkeyModule.forFeature([${JSON.stringify({ namespace, path })}])`;
 }
 
+const checkOptions = optionCheck<LiveConfigOptions>('LatchkeyModule.forFeature', SOURCE_RULES);
+
 export function liveConfigProvider(options: LiveConfigOptions): FactoryProvider<LiveConfig<object>> {
-  const { namespace, path = '', ...liveOptions } = options;
+  const { namespace, path = '', ...liveOptions } = checkOptions(options);
   const provider: FactoryProvider<LiveConfig<object>> = {
     provide: getLiveConfigToken(namespace, path),
     inject: [LatchkeyRuntime, ClientFactory],

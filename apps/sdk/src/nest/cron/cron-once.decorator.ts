@@ -1,8 +1,8 @@
 import type { CronRetry } from '../../cron/cron-definition.js';
-import { checkCatchUp, readFlag, readPolicy } from '../../cron/cron-options.js';
+import { isDisabled, JOB_RULES, readPolicy } from '../../cron/cron-options.js';
 import { parseSchedule } from '../../cron/schedule.js';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
-import { CHECKED_LATER, optionCheck, TEXT } from '../../options/option-checks.js';
+import { optionCheck, TEXT } from '../../options/option-checks.js';
 import { labelOf } from '../method-wrapper.js';
 import { addTrigger } from '../triggers.js';
 
@@ -29,15 +29,7 @@ export type CronOnceCallOptions = Omit<CronOnceOptions, 'catchUp'> & {
   readonly catchUp?: boolean | 'all' | undefined;
 };
 
-const checkOptions = optionCheck<CronOnceCallOptions>('@CronOnce', {
-  name: TEXT,
-  timeZone: TEXT,
-  catchUp: CHECKED_LATER,
-  timeoutMs: CHECKED_LATER,
-  retry: CHECKED_LATER,
-  compactHistory: CHECKED_LATER,
-  disabled: CHECKED_LATER,
-});
+const checkOptions = optionCheck<CronOnceCallOptions>('@CronOnce', { name: TEXT, ...JOB_RULES });
 
 /** The same as the next signature, but `catchUp` may be `'all'`. */
 export function CronOnce<Provider>(
@@ -64,19 +56,17 @@ export function CronOnce<Provider>(
       { details: { field: 'expression' } },
     );
   if (typeof expression !== 'function') parseSchedule(expression, timeZone, `@CronOnce('${expression}')`);
-  checkCatchUp(options.catchUp);
-  const { name, disabled } = options;
+  const { name } = options;
+  const policy = readPolicy('@CronOnce', options);
   return (target, key) => {
     const declaredAs = labelOf(target, key);
-    const call = { callee: '@CronOnce', job: name ?? declaredAs };
-    const isOff = typeof disabled !== 'function' && readFlag(call, 'disabled', disabled);
     addTrigger(target, key, {
       decorator: 'CronOnce',
       name,
       timeZone,
       declaredAs,
-      policy: readPolicy(call, options),
-      isDisabled: () => (typeof disabled === 'function' ? readFlag(call, 'disabled', disabled()) : isOff),
+      policy,
+      isDisabled: () => isDisabled('@CronOnce', options),
       // The provider is an instance of the decorated class. `parseSchedule` refuses undefined.
       expressionOf: (provider: object) =>
         typeof expression === 'function' ? (expression(provider as Provider) as string) : expression,

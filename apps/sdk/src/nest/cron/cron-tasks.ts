@@ -1,4 +1,3 @@
-import { withNamedZone } from '../../cron/cron-options.js';
 import { CronScheduler } from '../../cron/cron-scheduler.js';
 import { parseSchedule } from '../../cron/schedule.js';
 import { describeMethod, type Declaration } from '../application/discovery.js';
@@ -17,7 +16,7 @@ export function cronTasks(
   const jobs = [...(runtime.runsJobs ? names : [])].map(([declaration, name]) => {
     const { trigger, instance } = declaration;
     const text = { expression: trigger.expressionOf(instance), timeZone: trigger.timeZone };
-    return { declaration, name, text, shown: withNamedZone(name, text, runtime.log) };
+    return { declaration, name, text };
   });
   return new Map(
     jobs.map(({ declaration, name, text }) => {
@@ -25,7 +24,7 @@ export function cronTasks(
       const task = new CronScheduler(runtime, {
         name,
         schedule: parseSchedule(text.expression, text.timeZone, `the schedule of ${describeMethod(declaration)}`),
-        schedules: jobs.filter((job) => job.name === name).map((job) => job.shown),
+        schedules: jobs.filter((job) => job.name === name).map((job) => job.text),
         ...trigger.policy,
         work: call,
         call: (work, context) => callHolding({ held: context, label: name }, () => work(context)),

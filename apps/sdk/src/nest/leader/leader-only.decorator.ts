@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
-import { optionCheck, TRUTHY_FLAG } from '../../options/option-checks.js';
+import { optionCheck, FLAG } from '../../options/option-checks.js';
 import { labelOf, whyNoMethod, wrapMethod } from '../method-wrapper.js';
 import { addTrigger } from '../triggers.js';
 
@@ -10,14 +10,14 @@ export type LeaderOnlyOptions = {
   readonly startEarly?: boolean;
 };
 
-const checkOptions = optionCheck<LeaderOnlyOptions>('@LeaderOnly', { autoStart: TRUTHY_FLAG, startEarly: TRUTHY_FLAG });
+const checkOptions = optionCheck<LeaderOnlyOptions>('@LeaderOnly', { autoStart: FLAG, startEarly: FLAG });
 
 /**
  * Calls the method with a `LeaderContext` each time this replica wins the election. It must stop when the context's signal aborts.
  * Any other call runs only on the leader, and resolves to `undefined` elsewhere.
  */
 export function LeaderOnly(name: string, options: LeaderOnlyOptions = {}): MethodDecorator {
-  options = checkOptions(options);
+  checkOptions(options);
   if (typeof name !== 'string' || name === '')
     throw new InvalidArgumentError('@LeaderOnly needs the name of an election', { details: { field: 'name' } });
   return (target, key, descriptor) => {

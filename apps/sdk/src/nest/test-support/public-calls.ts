@@ -2,17 +2,9 @@
 import type { ModuleMetadata } from '@nestjs/common';
 import { Test, type TestingModule } from '@nestjs/testing';
 import type { TestCluster } from '@latchkey/testing';
+import { CONNECT_RULES } from '../../connect-options.js';
 import { kindOf } from '../../options/kind-of.js';
-import {
-  CRON,
-  LIVE,
-  LOCK,
-  namesFunction,
-  nullAsOff,
-  optionalKey,
-  PARTITIONS,
-  SCHEDULE,
-} from '../../test-support/public-calls.js';
+import { CRON, LIVE, LOCK, namesFunction, optionalKey, PARTITIONS, SCHEDULE } from '../../test-support/public-calls.js';
 import { subject, type Subject } from '../../test-support/call-subject.js';
 import { ANY_JSON } from '../../test-support/wrong-values.js';
 import * as nest from '../index.js';
@@ -77,7 +69,7 @@ export const NEST_SUBJECTS: Readonly<Record<string, Subject>> = {
       {
         Locked: { args: ['a', {}], options: LOCKED, enums: ['mode'], alsoTakes: lockNames },
         LeaderOnly: { args: ['a', {}], options: { autoStart: false, startEarly: true } },
-        CronOnce: { args: [SCHEDULE, {}], options: { ...CRON, name: 'a' }, alsoTakes: nullAsOff },
+        CronOnce: { args: [SCHEDULE, {}], options: { ...CRON, name: 'a' } },
         Partitioned: { args: ['a', { count: 2 }], options: PARTITIONS, alsoTakes: namesFunction },
         OnConfigChange: {
           args: ['a', 'b', {}],
@@ -110,6 +102,7 @@ export const NEST_SUBJECTS: Readonly<Record<string, Subject>> = {
       forRoot: {
         args: [{}],
         options: { runJobs: false, clientJobsAtShutdown: 'wait', waitForClientWork: true, shutdownTimeoutMs: 1 },
+        otherOptions: Object.keys(CONNECT_RULES),
       },
       forFeature: { args: [{ namespace: 'a' }], options: SETTINGS, alsoTakes: layers },
       loader: {

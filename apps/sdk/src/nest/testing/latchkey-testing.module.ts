@@ -10,11 +10,7 @@ export type LatchkeyTestingOptions = {
   readonly settings?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 };
 
-const checkOptions = optionCheck<LatchkeyTestingOptions>(
-  'LatchkeyTestingModule.forRoot',
-  { settings: OBJECT },
-  'refused',
-);
+const checkOptions = optionCheck<LatchkeyTestingOptions>('LatchkeyTestingModule.forRoot', { settings: OBJECT });
 
 /**
  * A module for unit tests, with real locks and settings that are kept in the test's own process. Each testing module
@@ -33,9 +29,7 @@ export class LatchkeyTestingModule {
 }
 
 function backendProvider(options: LatchkeyTestingOptions): Provider<StartBackend> {
-  const { settings = {}, ...others } = checkOptions(options);
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw new TypeError(`LatchkeyTestingModule has no option "${unknown}", only "settings"`);
+  const { settings = {} } = checkOptions(options);
   return { provide: TEST_BACKEND, useValue: () => startBackend(settings) };
 }
 

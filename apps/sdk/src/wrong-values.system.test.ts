@@ -1,20 +1,20 @@
-// The law: a value of the wrong type means what it evidently says, or causes a warning, or is refused with a clear error.
+// The law: what a program declares takes effect, or is refused with a clear error before any work starts.
 import { rm } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import fc from 'fast-check';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { TestCluster } from '@latchkey/testing';
 import { hasCode } from './errors/latchkey-error.js';
-import { warnOnce } from './options/option-warnings.js';
 import { NEST_SUBJECTS } from './nest/test-support/public-calls.js';
 import type { Subject } from './test-support/call-subject.js';
 import { FILE, SUBJECTS } from './test-support/public-calls.js';
 import { startVirtualCluster } from './test-support/virtual-cluster.js';
-import { mistakesOf, validCallsOf } from './test-support/wrong-values.js';
+import { mistakesOf, unknownOptionsOf, validCallsOf, type Attempt } from './test-support/wrong-values.js';
 
-// The real one drops repeats.
-vi.mock('./options/option-warnings.js');
-
+const SEED = 7;
+/** For each call. `WRONG_VALUES=all` tries every mistake. */
+const SAMPLE_SIZE = process.env['WRONG_VALUES'] === 'all' ? Infinity : 40;
 const STEP_MS = 50;
 let cluster: TestCluster;
 
@@ -31,47 +31,64 @@ async function asTimePasses<Result>(work: Promise<Result>): Promise<Result> {
   return work;
 }
 
-/** Calls a method of a new subject, and uses the result. */
-async function outcomeOf(subject: Subject, method: string, args: readonly unknown[]) {
+/** Calls a method of a new subject, and uses the result. Resolves to the error, if there is one. */
+async function errorOf(subject: Subject, method: string, args: readonly unknown[]) {
   const client = await cluster.connect();
   const target = await asTimePasses(Promise.resolve(subject.open(client, cluster, method)));
-  vi.mocked(warnOnce).mockClear();
   const outcome: { error?: unknown } = {};
   const call = async (): Promise<unknown> => {
     const result = Reflect.apply(Reflect.get(target, method), target, args);
     return subject.use?.[method] === undefined ? result : subject.use[method](result, client);
   };
   await asTimePasses(call()).catch((error: unknown) => (outcome.error = error));
-  const result = { error: outcome.error, warnings: vi.mocked(warnOnce).mock.calls.map(([, text]) => text) };
   await client.close();
-  return result;
+  return outcome.error;
 }
 
-describe.each(Object.entries({ ...SUBJECTS, ...NEST_SUBJECTS }))('%s', (_name, subject) => {
+const ALL = { ...SUBJECTS, ...NEST_SUBJECTS };
+/** A valid value for each option of any call. In another call, it is a misplaced one. */
+const ALL_OPTIONS: Readonly<Record<string, unknown>> = Object.assign(
+  {},
+  ...Object.values(ALL).flatMap(({ samples }) =>
+    Object.values(samples).map(({ options }) => (options === 'none' ? {} : options)),
+  ),
+);
+
+function sampleOf(attempts: Attempt[]): Attempt[] {
+  const size = Math.min(SAMPLE_SIZE, attempts.length);
+  return fc
+    .sample(fc.shuffledSubarray(attempts, { minLength: size, maxLength: size }), { seed: SEED, numRuns: 1 })
+    .flat();
+}
+
+describe.each(Object.entries(ALL))('%s', (_name, subject) => {
   it.each(Object.entries(subject.samples))('%s', { timeout: 120_000 }, async (method, sample) => {
     const isRefusal = (error: unknown): boolean =>
       hasCode(error, 'INVALID_ARGUMENT') || (subject.refusal?.test(String(error)) ?? false);
     /** The options that are refused even with a valid value, as when they need another. */
     const refusedAnyway = new Set<string | number>();
-    const falseAlarms: string[] = [];
     for (const { place, args } of validCallsOf(sample)) {
-      const { error, warnings } = await outcomeOf(subject, method, args);
-      falseAlarms.push(...warnings);
+      const error = await errorOf(subject, method, args);
       if (isRefusal(error)) refusedAnyway.add(place);
+      expect(String(error)).not.toMatch(/has no option|, but is /);
     }
     expect(refusedAnyway).not.toContain('none');
 
     const silent: string[] = [];
-    for (const { label, place, args } of mistakesOf(sample)) {
-      const { error, warnings } = await outcomeOf(subject, method, args);
+    for (const { label, place, args } of sampleOf(mistakesOf(sample))) {
+      const error = await errorOf(subject, method, args);
       const isRefused =
         isRefusal(error) &&
         (!refusedAnyway.has(place) ||
           String(error).includes(String(place)) ||
           /plain data|a function/.test(String(error)));
-      if (!isRefused && warnings.length === 0)
-        silent.push(`${label}: ${inspect(Object(error).message ?? 'no warning')}`);
+      if (!isRefused) silent.push(`${label}: ${inspect(Object(error).message ?? 'no error')}`);
     }
-    expect({ falseAlarms, silent }).toEqual({ falseAlarms: [], silent: [] });
+    for (const { label, place, args } of sampleOf(unknownOptionsOf(sample, ALL_OPTIONS))) {
+      const error = await errorOf(subject, method, args);
+      if (!isRefusal(error) || !String(error).includes(String(place)))
+        silent.push(`${label}: ${inspect(Object(error).message ?? 'no error')}`);
+    }
+    expect(silent).toEqual([]);
   });
 });

@@ -1,8 +1,8 @@
-// Programs and tests that were written against 0.5.0.
-import { beforeEach, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+// What programs and their tests rely on.
+import { beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { CORES } from '../client-internals.js';
 import type { CronContext, CronOptions, Latchkey } from '../index.js';
-import { CronOnce, type CronOnceOptions } from '../nest/cron/cron-once.decorator.js';
+import type { CronOnceOptions } from '../nest/cron/cron-once.decorator.js';
 import { at, CronFleet } from '../test-support/cron-fleet.js';
 
 const options = { catchUp: true, logger: { warn() {}, error() {} } };
@@ -11,10 +11,10 @@ beforeEach(async () => {
   fleet = await CronFleet.start();
 });
 
-it('a typed wrapper of cron compiles, and may pass null for what it does not set', async () => {
+it('a typed wrapper of cron compiles', async () => {
   const cron: Latchkey['cron'] = (name, schedule, work: (context: CronContext) => unknown, given?: CronOptions) =>
     fleet.operator.cron(name, schedule, work, given);
-  await cron('billing', '@daily', () => undefined, { timeoutMs: null, disabled: null } as never);
+  await cron('billing', '@daily', () => undefined);
   expect(await fleet.shown()).toBe('ok: -');
 });
 
@@ -28,7 +28,7 @@ it.each([true, false])('such a constant means the same to cron if its function d
   const shared: CronOnceOptions = { disabled: () => value };
   await fleet.operator.cron('billing', '@daily', () => undefined, shared);
   expect((await fleet.controls.status()) === null).toBe(value);
-  // Programs of 0.6.0 may read the option.
+  // Programs may read the option.
   expectTypeOf<CronOptions['disabled']>().toEqualTypeOf<boolean | undefined>();
 });
 
@@ -91,44 +91,6 @@ it.each([
   await fleet.goTo('01T03:00');
   await fleet.finish();
   expect(Number(core?.requests.servedCount) - before).toBeLessThanOrEqual(count);
-});
-
-it.each([
-  ['timeoutMs', [0, -1, Number.NaN, 2 ** 31, '5s']],
-  ['disabled', [0, 1, 'false', {}]],
-])('an invalid %s is ignored with a warning', async (field, values) => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  const work = vi.fn<(context: CronContext) => unknown>(() => new Promise(() => undefined));
-  for (const [index, value] of values.entries()) {
-    await fleet.operator.cron(`job-${index}`, '0 3 * * *', work, { [field]: value });
-    CronOnce('0 3 * * *', { [field]: value })(
-      class Reports {
-        send(): void {}
-      }.prototype,
-      `send${index}`,
-      {},
-    );
-  }
-  await fleet.goTo('01T03:00');
-  await fleet.pass(10_000);
-  expect(work.mock.calls.map(([{ signal }]) => signal.aborted)).toEqual(values.map(() => false));
-  expect(warn.mock.calls.map(([text]) => String(text).replace(/,.*;/, ';'))).toEqual(
-    values.flatMap((_, index) => [
-      `cron() ignores "${field}"; the job job-${index} runs without it`,
-      `@CronOnce() ignores "${field}"; the job Reports.send${index} runs without it`,
-    ]),
-  );
-});
-
-it('a number as retry repeats no run, and the warning says so for the job', async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  await fleet.add({ retry: 3 as never });
-  await fleet.goTo('01T03:00');
-  await fleet.finish('no bank');
-  await fleet.pass(60_000);
-  expect(fleet.calls.map(({ attempt }) => attempt)).toEqual([1]);
-  expect(warn.mock.lastCall?.[0]).toMatch(/the job billing is never retried.* retry: \{ attempts: 3 \}$/);
 });
 
 describe.each([true, false])('a function that ignores the loss of its session (catchUp: %s)', (catchUp) => {
