@@ -13,6 +13,7 @@ import {
   type Fields,
 } from './field-checks.js';
 import { refuse } from './invalid-request.js';
+import { checkStaysOutsideOrInside } from './own-folders.js';
 import type { RequestLimits } from './request-limits.js';
 
 const PUT_FIELDS = new Set(['op', 'key', 'value', 'lease', 'ifRevision', 'previous']);
@@ -34,6 +35,7 @@ export function checkPut(fields: Fields, path: string, limits: RequestLimits): v
 export function checkKeyDelete(fields: Fields, path: string): void {
   checkNoOthers(fields, DELETE_FIELDS, path);
   const range = checkRange(fields['range'], `${path}range`);
+  checkStaysOutsideOrInside(range, `${path}range`);
   if (fields['previous'] !== undefined) checkBoolean(fields['previous'], `${path}previous`);
   if (fields['ifRevision'] === undefined) return;
   checkCount(fields['ifRevision'], `${path}ifRevision`);

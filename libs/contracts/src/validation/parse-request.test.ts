@@ -28,7 +28,7 @@ describe('a request that is as it should be', () => {
     [{ ...put, key: '__proto__' }],
     [{ ...put, value: new Uint8Array(MAX_VALUE_BYTES) }],
     [{ op: 'delete', range: { key: 'a' }, ifRevision: 3 }],
-    [{ op: 'delete', range: { prefix: '' } }],
+    [{ op: 'delete', range: { prefix: 'a' } }],
     [{ op: 'get', key: 'a', revision: 1, consistency: 'serializable' }],
     [{ op: 'range', range: { from: '', to: 'b' }, limit: 0, keysOnly: true }],
     [{ ...txn, compare: [{ range: { key: 'a' }, target: 'lease', result: 'equal', operand: null }], success: [put] }],

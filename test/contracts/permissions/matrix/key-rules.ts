@@ -67,7 +67,10 @@ export function keyRules({ name, revision }: Scene): readonly Rule[] {
         http(`GET /v1/kv?from=${prefix.slice(0, -1)}&to=${key}`),
         http(`GET /v1/kv?from=${key}&to=${prefix.slice(0, -1)}1`),
       ),
-      rule([`write ${resource} *`], buried({ op: 'delete', range: { from: prefix.slice(0, -1), to: key } })),
+      // No role may delete such a range in a folder of Latchkey.
+      ...(resource === 'key'
+        ? [rule([`write ${resource} *`], buried({ op: 'delete', range: { from: prefix.slice(0, -1), to: key } }))]
+        : []),
     ];
   });
 }
