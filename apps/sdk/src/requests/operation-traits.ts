@@ -7,13 +7,14 @@ import { OPERATIONS, type ClientRequest, type OperationKind } from '@latchkey/co
 export const SERVICE_PROBE = { op: 'leaseInfo', id: '7fffffffffffffff' } as const;
 
 /**
- * Whether the request is sent no matter how many are pending. Others may be waiting for it: for a session, or for proof
- * that the node is alive. No session remembers its outcome.
+ * Whether the request is sent no matter how many are pending. Others may be waiting for it: for a session, for the
+ * start of a watch, or for proof that the node is alive. No session remembers its outcome.
  */
 export function isOutsideWindow(request: ClientRequest): boolean {
   const { op } = request;
   // An application may release more timed holds at once than a node accepts on one connection. Extensions have their own limit.
   if (op === 'holdRelease') return false;
+  if (op === 'watch') return request.fromRevision === undefined;
   return request === SERVICE_PROBE || op === 'status' || OPERATIONS[op].kind === 'idempotentWrite';
 }
 

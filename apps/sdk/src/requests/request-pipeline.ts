@@ -19,6 +19,7 @@ import type { PipelineParts } from './pipeline-parts.js';
 import { isFullFor, MAX_ID_WINDOW, tooManyPending } from './request-limits.js';
 import type { Call, CallOptions, ExactRequest, RequestPort } from './request-port.js';
 import { UnansweredRequests } from './unanswered-requests.js';
+import { WriteHolds } from './write-holds.js';
 
 const NO_OPTIONS: CallOptions = {};
 /** The client moves to another node if this one responds only with UNAVAILABLE for this long. */
@@ -42,6 +43,7 @@ export class RequestPipeline implements RequestPort {
   #looksBeyondWindow = false;
   readonly #delayed: DelayedRetries;
   readonly #followUps = new FollowUps();
+  readonly #holds = new WriteHolds(() => this.#scheduleFlush());
   #lastId = 0;
   #acknowledgedThrough = 0;
   /**
@@ -97,6 +99,11 @@ export class RequestPipeline implements RequestPort {
     // Assigned by the executor, which has run; the compiler cannot see that.
     const made = pending as PendingRequest | null;
     return { id: made?.id ?? 0, result, cancel: () => made !== null && this.#cancel(made) };
+  }
+
+  /** Keeps all unsent writes back, or only those that are made from now on, until the returned function is called. */
+  holdWrites(which: 'all' | 'later'): () => void {
+    return this.#holds.add(which === 'all' ? 0 : this.#lastId);
   }
 
   connected(): void {
@@ -322,7 +329,7 @@ export class RequestPipeline implements RequestPort {
       const isBeyondWindow = pending.id > windowEnd;
       if (isBeyondWindow && !this.#looksBeyondWindow) break;
       const mayLeave = (!isBeyondWindow || isOutsideWindow(pending.request)) && isHeld?.(pending) !== true;
-      if (mayLeave && this.#makeReady(pending)) ready.push(pending);
+      if (mayLeave && !this.#holds.covers(pending) && this.#makeReady(pending)) ready.push(pending);
       else kept.push(pending);
     }
     this.#looksBeyondWindow &&= isHeld !== null;

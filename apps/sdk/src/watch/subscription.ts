@@ -28,6 +28,8 @@ export type SubscriptionHost = {
   /** Closes the watch on the node, so that no more messages arrive. */
   readonly shut: (subscription: Subscription) => void;
   readonly ended: (subscription: Subscription) => void;
+  /** Called when the watch has opened or ended, or a node has no room for it. */
+  readonly answered?: () => void;
 };
 
 type Reader = {
@@ -129,6 +131,7 @@ export class Subscription {
   refused(error: LatchkeyError): void {
     if (this.#ended) return;
     this.#isServed = false;
+    if (error.code === 'OVERLOADED') this.host.answered?.();
     const delayMs = throttleDelayMs(error);
     if (delayMs !== null) return this.host.openLater(this, delayMs);
     // A node that we have just moved to may be behind what we have seen already.
@@ -158,6 +161,7 @@ export class Subscription {
   }
 
   #tellOpened(): void {
+    this.host.answered?.();
     for (const tell of this.#whenOpened) tell();
     this.#whenOpened = [];
   }

@@ -1,6 +1,7 @@
 import { MAX_WATCHES_PER_CONNECTION, type WatchFrame, type WireRange } from '@latchkey/contracts';
 import { ClientClosedError, hasCode, LatchkeyError } from '../errors/latchkey-error.js';
 import type { Clock } from '../ports/clock.js';
+import type { RequestPipeline } from '../requests/request-pipeline.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { ClusterContact } from './cluster-contact.js';
 import { HistoryGuard, historyChangedError } from './history-guard.js';
@@ -34,7 +35,7 @@ export class WatchHub {
   #refusal: LatchkeyError | null = null;
 
   constructor(
-    private readonly requests: RequestPort,
+    private readonly requests: RequestPort & Partial<Pick<RequestPipeline, 'holdWrites'>>,
     readonly clock: Clock,
     historyChanged: (reason: string) => void = () => undefined,
   ) {
@@ -59,7 +60,11 @@ export class WatchHub {
   }
 
   subscribe(options: SubscriptionOptions): Subscription {
+    // A node starts such a watch only after it has caught up, by when a write that was sent behind it could be past.
+    const isFromNow = options.fromRevision === undefined && options.givesWay !== true;
+    const resumeWrites = isFromNow ? this.requests.holdWrites?.('later') : undefined;
     const subscription = new Subscription(options, {
+      answered: () => resumeWrites?.(),
       open: (paused) => this.#openOnNode(paused),
       openLater: (refused, extraDelayMs = 0) => {
         this.#forget(refused);

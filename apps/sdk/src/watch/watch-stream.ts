@@ -1,8 +1,8 @@
 /** The events of a watch, for `for await`. Leaving the loop, aborting the signal, or closing the client ends it. */
 export interface WatchStream<Item> extends AsyncIterableIterator<Item>, AsyncDisposable {
   /**
-   * Resolves when the watch is in place: whatever is written afterwards will be seen. Without it, a write made right after the watch
-   * may count as part of the past. Rejects when the watch is refused, as with TOO_MANY; a compaction is reported by the loop only.
+   * Resolves when the watch is in place: whatever any client writes afterwards will be seen. This client's own writes
+   * wait for it by themselves. Rejects when the watch is refused, as with TOO_MANY; a compaction is reported by the loop only.
    */
   readonly opened: Promise<void>;
   next(): Promise<IteratorResult<Item, undefined>>;
