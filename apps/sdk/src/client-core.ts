@@ -9,8 +9,9 @@ import { Sleeps } from './waiting/sleeps.js';
 import { ClusterIdentity } from './connection/cluster-identity.js';
 import { EndpointStates } from './connection/endpoint-states.js';
 import { FailoverConnection, LEADERLESS } from './connection/failover-connection.js';
-import { LivenessProbe } from './connection/liveness-probe.js';
-import { ServiceCheck } from './connection/service-check.js';
+import type { LivenessProbe } from './connection/liveness-probe.js';
+import { createNodeChecks } from './connection/node-checks.js';
+import type { ServiceCheck } from './connection/service-check.js';
 import type { Credentials } from './ports/credentials.js';
 import { tryCredentials } from './connection/try-credentials.js';
 import { observeReveals } from './config/secrets/observe-reveals.js';
@@ -95,8 +96,13 @@ export class ClientCore {
       nodeUseless: (reason) => this.#connection.failOver(reason),
     });
     this.watches = new WatchHub(this.requests, clock, (reason) => this.#historyChanged(reason));
-    this.#probe = this.#createProbe();
-    this.#serviceCheck = this.#createServiceCheck();
+    ({ probe: this.#probe, serviceCheck: this.#serviceCheck } = createNodeChecks({
+      clock,
+      requests: this.requests,
+      connection: this.#connection,
+      endpointCount: settings.endpoints.length,
+      isListening: () => this.watches.size + this.queues.heldCount > 0,
+    }));
     this.granter = new LeaseGranter({ requests: this.requests, heartbeat, clock, newLeaseId });
     this.instance = settings.instance ?? null;
     this.#registrar = this.instance === null ? null : new InstanceRegistrar(this.requests, clock, this.instance);
@@ -173,7 +179,10 @@ export class ClientCore {
         this.#rejectOpening = reject;
         this.#connection.start();
         this.sessions.start();
-        this.sessions.whenReady().then(() => resolve(), reject);
+        this.sessions.whenReady().then(() => {
+          timer.cancel();
+          void this.#connection.survey?.awaited.then(resolve);
+        }, reject);
       });
     } catch (error) {
       this.#shutDown();
@@ -232,6 +241,7 @@ export class ClientCore {
       credentials: this.#credentials,
       endpoints: this.settings.endpoints,
       identity: this.#identity,
+      survey: { holdWrites: () => this.requests.holdWrites('all'), changed: () => this.#refuseAll(null) },
       connector,
       clock,
       random,
@@ -254,33 +264,6 @@ export class ClientCore {
           this.watches.frame(frame);
         },
       },
-    });
-  }
-
-  #createProbe(): LivenessProbe {
-    return new LivenessProbe({
-      clock: this.platform.clock,
-      traffic: () =>
-        this.requests.awaitsAnswers ? 'requests' : this.watches.size + this.queues.heldCount > 0 ? 'watches' : 'none',
-      receivedBytes: () => this.#connection.receivedBytes,
-      ask: () => {
-        void this.requests.call({ op: 'status' }).catch(() => undefined);
-        this.#serviceCheck.run();
-      },
-      suspect: () => this.#connection.suspect(),
-      checked: () => this.#serviceCheck.tick(),
-      late: (isLate) => (isLate ? this.#connection.seekOther('no response') : this.#connection.stay()),
-      dead: () => this.#connection.failOver('no response'),
-    });
-  }
-
-  #createServiceCheck(): ServiceCheck {
-    return new ServiceCheck({
-      clock: this.platform.clock,
-      requests: this.requests,
-      endpointCount: this.settings.endpoints.length,
-      isNeeded: () => this.#connection.isWithFollower,
-      failed: (reason) => this.#connection.failOver(reason),
     });
   }
 
@@ -380,7 +363,10 @@ export class ClientCore {
     this.#refuseAll(refusal === null ? null : errorFromBody(refusal));
   }
 
-  #refuseAll(error: LatchkeyError | null): void {
+  #refuseAll(refusal: LatchkeyError | null): void {
+    const conflict = this.#connection.survey?.conflict ?? null;
+    if (conflict !== null) this.#rejectOpening(conflict);
+    const error = conflict ?? refusal;
     this.requests.refuseAll(error);
     this.watches.refuseAll(error);
   }

@@ -9,7 +9,7 @@ import { setPatientTimer } from '../waiting/patient-timer.js';
 const RECONNECT_BACKOFF = { baseMs: 50, maxMs: 1_000 };
 
 /**
- * After a disconnect, how long an endpoint may be silent before the next is tried as well. The old address of a node
+ * At the start and after a disconnect, how long an endpoint may be silent before the next is tried as well. The old address of a node
  * that has moved stays silent instead of refusing the connection.
  */
 const HEAD_START_MS = 250;
@@ -33,7 +33,7 @@ export class EndpointDialler {
   #index: number;
   /** Failed attempts since a node last sent a response. */
   #failedAttempts = 0;
-  /** Other endpoints not yet tried since the disconnect. Only that round is quick, so that busy nodes get few extra handshakes. */
+  /** Other endpoints not yet tried since the start or the disconnect. Only that round is quick, so that busy nodes get few extra handshakes. */
   #untried = 0;
   #latest: NodeConnection | null = null;
   readonly #slow = new SlowAttempts<NodeConnection>((attempt) => attempt.close());
@@ -59,6 +59,7 @@ export class EndpointDialler {
 
   start(): void {
     this.#isRunning = true;
+    this.#untried = this.parts.endpoints.length;
     this.#open();
   }
 

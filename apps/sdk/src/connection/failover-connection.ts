@@ -3,6 +3,7 @@ import type { Clock, Timer } from '../ports/clock.js';
 import type { ConnectionEnd, ConnectionListener, Connector } from '../ports/connector.js';
 import type { EndpointFilter } from './cluster-identity.js';
 import { EndpointDialler } from './endpoint-dialler.js';
+import { EndpointSurvey, type SurveyListener } from './endpoint-survey.js';
 import { LeaderSeeker } from './leader-seeker.js';
 import type { NodeConnection } from './node-connection.js';
 import type { Credentials } from '../ports/credentials.js';
@@ -32,6 +33,8 @@ export type FailoverParts = {
   readonly credentials?: Credentials | undefined;
   readonly clock: Clock;
   readonly identity?: EndpointFilter;
+  /** Makes the connection check that all endpoints serve one cluster. */
+  readonly survey?: SurveyListener;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
   readonly listener: FailoverListener;
@@ -47,6 +50,7 @@ type Retire = (left: NodeConnection) => void;
  * leaves a node that stays without a leader, because that node is partitioned or removed, and its watches would deliver nothing.
  */
 export class FailoverConnection {
+  readonly survey: EndpointSurvey | undefined;
   #current: NodeConnection | null = null;
   readonly #dialler: EndpointDialler;
   /** Set while the dialler runs beside the current connection. */
@@ -71,6 +75,7 @@ export class FailoverConnection {
       },
     });
     this.#credentials = parts.credentials;
+    this.survey = parts.survey && new EndpointSurvey({ ...parts, ...parts.survey, connector: this.#connector });
     this.#leader = new LeaderSeeker({
       ...parts,
       connector: this.#connector,
@@ -177,6 +182,7 @@ export class FailoverConnection {
 
   close(): void {
     this.#closed = true;
+    this.survey?.stop();
     this.#dialler.stop();
     this.#leaderless?.cancel();
     this.#leader.stop();
@@ -208,6 +214,7 @@ export class FailoverConnection {
         listener.leaderKnown?.(announcement[1] !== null);
         this.#heardOfLeader(announcement[1]);
         this.#leader.heard(endpoint, announcement);
+        if (this.#current !== null) this.survey?.heard(this.#current);
       },
       responses: (frame) => {
         this.#dialler.resetBackoff();

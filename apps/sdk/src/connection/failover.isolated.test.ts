@@ -20,8 +20,9 @@ it('connects although the first node responds to status only', async () => {
 it('sends nothing to a node of another cluster, renewals included, and warns', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   onTestFinished(() => warn.mockRestore());
-  const world = worldOf('a', 'b', 'a');
+  const world = worldOf('a', 'a', 'a');
   const { core } = await world.connect();
+  world.cluster.node(NODE_2).historyId = 'b';
   world.cluster.kill(NODE_1);
   await world.clock.advance(15_000);
   expect([core.endpoint, world.cluster.node(NODE_2).frames]).toEqual([NODE_3, []]);
@@ -67,8 +68,9 @@ it.each([
   ['the endpoint that served it', [NODE_1], 'rejected'],
   ['all endpoints', [NODE_1, NODE_2, NODE_3], 'rejected'],
 ])('with no node to use and its token refused by %s (%j), a call is %s', async (_, refusing, state) => {
-  const world = worldOf('a', 'b', 'a');
+  const world = worldOf('a', 'a', 'a');
   const { client } = await world.connect();
+  world.cluster.node(NODE_2).historyId = 'b';
   const open = world.cluster.open.bind(world.cluster);
   const error = errorBody('UNAUTHENTICATED', 'unknown token');
   world.cluster.open = (endpoint, listener) =>
