@@ -39,7 +39,7 @@ describe('latchkey on a cluster', () => {
     });
   });
 
-  it('lists a range of several pages with --all', async () => {
+  it('lists a range of several pages', async () => {
     const keys = Array.from({ length: 16 }, (_, at) => `paged/${at.toString(16)}`.padEnd(512, 'x'));
     const body = JSON.stringify({ value: 'v'.repeat(400_000) });
     for (const key of [...keys, 'paged0']) await fetch(`${cluster.endpoints[0]}/v1/kv/${key}`, { method: 'PUT', body });
@@ -49,10 +49,11 @@ describe('latchkey on a cluster', () => {
       entries: keys.slice(from, to).map((key) => ({ key })),
     });
     const page = (await json('kv', 'range', 'paged/')) as { revision: number };
-    expect(page).toMatchObject({ count: 16, more: true });
-    expect((await latchkey('kv', 'range', 'paged/')).stderr).toBe('7 of 16 keys; use --all to see the rest\n');
+    expect(page).toMatchObject(listed(0, 16));
     expect((await latchkey('kv', 'range', 'paged/', '--limit=1')).stderr).toContain('raise --limit');
-    expect((await latchkey('kv', 'range', 'paged/', '--limit=8')).stderr).toContain('use --all instead of --limit');
+    expect((await latchkey('kv', 'range', 'paged/', '--limit=8')).stderr).toBe(
+      '8 of 16 keys; raise --limit to see more\n',
+    );
     expect(await json('kv', 'range', 'paged/', '--all')).toMatchObject(listed(0, 16));
     expect(await json('kv', 'range', 'paged/1', '--to=paged/c', '--all')).toMatchObject(listed(1, 12));
     await latchkey('kv', 'delete', 'paged', '--prefix');

@@ -1,4 +1,5 @@
-import type { Consistency, WireEvent, WireRange } from '@latchkey/contracts';
+import type { Consistency, RangeResult, WireEvent, WireRange } from '@latchkey/contracts';
+import { despiteCompaction } from '@latchkey/job-status';
 import { CHECKED_LATER, FLAG, NUMBER, optionCheck, SIGNAL } from '../options/option-checks.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { unlessAborted } from '../waiting/races.js';
@@ -12,7 +13,7 @@ import type { KvDeleteResult, KvPutResult, KvRangeResult } from './kv-results.js
 import { rangeResult } from './kv-results.js';
 import type { DeleteOptions, PutOptions } from './operation.js';
 import { checkDelete, checkPut, toRange } from './operation.js';
-import { pagesOf } from './range-reader.js';
+import { pagesOf, readRange } from './range-reader.js';
 import type { ValueInput } from './text-codec.js';
 import { toBytes } from './text-codec.js';
 import { Transaction } from './transaction.js';
@@ -90,7 +91,10 @@ export class KvClient {
     return entryOrNull((await this.requests.call({ op: 'get', key, ...checkGet(options ?? {}) })).record);
   }
 
-  /** Deletes a key, or everything in a range, as one revision. If no key matches, `deleted` is 0. */
+  /**
+   * Deletes a key, or everything in a range, as one revision. If no key matches, `deleted` is 0.
+   * @throws InvalidArgumentError if the range reaches into a folder of Latchkey, such as `config/` or `locks/`, from outside
+   */
   async delete(keyOrRange: string | WireRange, options: DeleteOptions = {}): Promise<KvDeleteResult> {
     options = checkDelete(options);
     const result = await this.requests.call({ op: 'delete', range: toRange(keyOrRange), ...options });
@@ -99,9 +103,18 @@ export class KvClient {
     return { revision, deleted, previous: previous.map((record) => new KvEntry(record)) };
   }
 
-  /** Lists one page of a range, in key order. `more` is true if keys were left out; `scan` reads them all. */
+  /**
+   * Lists the keys of a range, in key order and at one revision. `more` is true if `limit` has left keys out. For a range
+   * that may not fit in memory, use `scan`.
+   */
   async range(range: WireRange, options: RangeOptions = {}): Promise<KvRangeResult> {
-    return rangeResult(await this.requests.call({ op: 'range', range, ...checkRange(options ?? {}) }));
+    const request = {
+      op: 'range',
+      range: typeof range === 'object' ? toRange({ ...range }) : range,
+      ...checkRange(options ?? {}),
+    } as const;
+    const read = (): Promise<RangeResult> => readRange(this.requests, request, this.watches.history);
+    return rangeResult(await (request.revision === undefined ? despiteCompaction(read) : read()));
   }
 
   /**

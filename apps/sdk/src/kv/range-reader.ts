@@ -1,6 +1,7 @@
-import type { Consistency, WireRange, WireRecord } from '@latchkey/contracts';
+import type { Consistency, RangeRequest, RangeResult, WireRange, WireRecord } from '@latchkey/contracts';
 import { despiteCompaction } from '@latchkey/job-status';
 import type { RequestPort } from '../requests/request-port.js';
+import { historyChangedError, type HistoryGuard } from '../watch/history-guard.js';
 import { rangeAfter } from './key-range.js';
 
 /**
@@ -12,6 +13,27 @@ export const RANGE_PAGE_SIZE = 2_500;
 export type Snapshot = { readonly revision: number; readonly records: readonly WireRecord[] };
 type PageOptions = { readonly revision?: number; readonly keysOnly?: boolean; readonly consistency?: Consistency };
 export type SnapshotOptions = Pick<PageOptions, 'keysOnly'>;
+
+/** Reads on after a node's page, at the same revision, until the range or its limit is reached. */
+export async function readRange(
+  requests: RequestPort,
+  request: RangeRequest & { readonly op: 'range' },
+  history: Pick<HistoryGuard, 'epoch'>,
+): Promise<RangeResult> {
+  const first = await requests.call(request);
+  const { epoch } = history;
+  const { revision = first.revision, limit = 0 } = request;
+  let { records, more } = first;
+  while (more && (limit === 0 || records.length < limit)) {
+    const last = records.at(-1);
+    const range = last === undefined ? null : rangeAfter(request.range, last.key);
+    if (range === null) break;
+    const page = await requests.call({ ...request, range, revision, limit: Math.max(0, limit - records.length) });
+    if (history.epoch !== epoch) throw historyChangedError();
+    [records, more] = [records.concat(page.records), page.more];
+  }
+  return { ...first, records, more };
+}
 
 /** Everything in a range as of one revision, read page by page. */
 export function readSnapshot(

@@ -13,7 +13,6 @@ async function start() {
   const { kv } = await (await startVirtualCluster()).connect();
   for (const key of KEYS) await kv.put(key, VALUE);
   const { revision } = await kv.put('app0', 'beyond the range');
-  expect((await kv.range(RANGE)).more).toBe(true);
   return { kv, revision };
 }
 

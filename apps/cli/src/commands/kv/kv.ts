@@ -17,7 +17,6 @@ import { remarkLines } from '../config/plan-text.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
 import { addKvTxnCommand } from './kv-txn.js';
 import { addKvWatchCommand } from './kv-watch.js';
-import { readWholeRange } from './whole-range.js';
 import { parseRevision } from '../arguments/revision.js';
 
 export function addKvCommands(program: Command, output: Output): void {
@@ -115,7 +114,6 @@ type RangeFlags = ReadFlags & {
   readonly limit?: number;
   readonly to?: string;
   readonly keysOnly: boolean;
-  readonly all?: true;
 };
 
 function addRange(kv: Command, output: Output): void {
@@ -124,7 +122,7 @@ function addRange(kv: Command, output: Output): void {
     .argument('<prefix>')
     .option('--to <key>', 'end of the range (exclusive)')
     .addOption(new Option('--limit <count>', 'maximum number of keys').argParser(parseRevision))
-    .addOption(new Option('--all', 'read every page, not only the first 10,000 keys or 3 MiB').conflicts('limit'))
+    .addOption(new Option('--all', 'list every key, as without --limit').conflicts('limit'))
     .option('--keys-only', 'omit values', false)
     .addOption(new Option('--revision <revision>', 'read at this revision').argParser(parseRevision))
     .addOption(consistencyOption())
@@ -136,17 +134,11 @@ function addRange(kv: Command, output: Output): void {
         keysOnly: flags.keysOnly,
         ...(flags.limit === undefined ? {} : { limit: flags.limit }),
       };
-      const result = await withClient(
-        options,
-        (latchkey) => (flags.all ? readWholeRange(latchkey, range, read) : latchkey.kv.range(range, read)),
-        clientOptions(flags),
-      );
+      const result = await withClient(options, (latchkey) => latchkey.kv.range(range, read), clientOptions(flags));
       const { entries, revision, count, more } = result;
       if (options.json) return output.json({ revision, count, more, entries: entries.map(entryJson) });
       output.line(entries.length === 0 ? 'no keys' : rangeTable(entries, flags.keysOnly));
-      const all = flags.limit === undefined ? '--all' : '--all instead of --limit';
-      const advice = entries.length === flags.limit ? 'raise --limit to see more' : `use ${all} to see the rest`;
-      if (more) output.note(`${entries.length} of ${count} keys; ${advice}`);
+      if (more) output.note(`${entries.length} of ${count} keys; raise --limit to see more`);
     });
 }
 
