@@ -11,6 +11,8 @@ export type HttpOptions = {
   readonly endpoints: readonly string[];
   readonly timeoutMs: number;
   readonly credentials?: () => Credentials;
+  /** Awaited before a request that may go to any of several endpoints. */
+  readonly checkEndpoints?: () => Promise<void>;
   /** Called before each request to an endpoint. A ServiceError counts as that endpoint's response. */
   readonly admit?: (endpoint: string) => Promise<void>;
 };
@@ -45,6 +47,7 @@ export async function requestJson(
     onSkipped: (endpoint, reason) => (skipped = unavailable(endpoint, reason)),
   });
   for await (const endpoint of endpoints) {
+    if (options.endpoints.length > 1) await options.checkEndpoints?.();
     try {
       await options.admit?.(endpoint);
       return await retryThrottled(options.timeoutMs, () => requestOne(endpoint, options, request, idempotencyKey));

@@ -7,9 +7,10 @@ import { runProgram } from '../program.js';
 
 /** Renews a lease `renewals` times. Then it is unavailable, or says that the lease has ended. */
 async function startNode(historyId: string | null, renewals: number, then: 'UNAVAILABLE' | 'LEASE_NOT_FOUND') {
-  const node = { url: '', asked: 0 };
+  const node = { url: '', asked: 0, isUp: (): boolean => true };
   const server = createServer((request, response) => {
     const send = (status: number, body: unknown) => void response.writeHead(status).end(JSON.stringify(body));
+    if (!node.isUp()) return void request.destroy();
     if (request.url === '/healthz') return send(200, {});
     if (historyId === null) return send(401, errorBody('UNAUTHENTICATED', 'unknown token'));
     if (request.url === '/v1/status') return send(200, { historyId });
@@ -26,9 +27,10 @@ async function startNode(historyId: string | null, renewals: number, then: 'UNAV
 it.each([
   ['has another history', 'b'],
   ['refuses the token', null],
-])('lease keepalive passes over an endpoint that %s', async (_, historyId) => {
+])('lease keepalive passes over an endpoint that comes up later and %s', async (_, historyId) => {
   const foreign = await startNode(historyId, 0, 'LEASE_NOT_FOUND');
   const nodes = [await startNode('a', 2, 'UNAVAILABLE'), foreign, await startNode('a', 3, 'LEASE_NOT_FOUND')];
+  foreign.isUp = () => nodes[0]?.asked !== 0;
   const lines: string[] = [];
   const notes: string[] = [];
   await runProgram(

@@ -1,6 +1,7 @@
 import { Option, type Command } from 'commander';
 import type { Credentials } from '@latchkey/sdk-core';
 import { usageError } from '../../cli-error.js';
+import { refuseDifferentClusters } from '../../client/cluster-check.js';
 import { loadCredentials, type CredentialSources } from '../../client/credentials.js';
 import { parseEndpoints } from '../../client/endpoints.js';
 import { parseDurationMs } from '../../duration.js';
@@ -12,6 +13,8 @@ export type GlobalOptions = {
   readonly timeoutMs: number;
   /** Lazy, so that a command that contacts no node does not fail on them. */
   readonly credentials: () => Credentials;
+  /** Rejects if the endpoints serve different clusters. They are asked once. */
+  readonly checkEndpoints?: () => Promise<void>;
 };
 
 const DEFAULT_TIMEOUT = '10s';
@@ -48,7 +51,10 @@ export function globalOptions(command: Command): GlobalOptions {
       );
     return loadCredentials(sources);
   };
-  return { endpoints: urls, json, timeoutMs: parseDurationMs(timeout), credentials };
+  const timeoutMs = parseDurationMs(timeout);
+  let check: Promise<void> | undefined;
+  const checkEndpoints = (): Promise<void> => (check ??= refuseDifferentClusters(urls, credentials(), timeoutMs));
+  return { endpoints: urls, json, timeoutMs, credentials, checkEndpoints };
 }
 
 /** Flags override variables, and an empty variable counts as unset. */
