@@ -8,6 +8,7 @@ import { addConfigCommands } from './commands/config/config.js';
 import { addDoctorCommand } from './commands/cluster/doctor.js';
 import { addElectCommand } from './commands/locks/elect.js';
 import { addElectionsCommand } from './commands/locks/elections.js';
+import { separateChildArguments } from './commands/arguments/child-arguments.js';
 import { addGlobalOptions } from './commands/arguments/global-options.js';
 import { addInitCommand } from './commands/setup/init.js';
 import { addInstancesCommand } from './commands/locks/instances.js';
@@ -68,7 +69,8 @@ export async function runProgram(argv: readonly string[], output: Output = proce
   const json = asksForJson(argv);
   try {
     assertUtf8Arguments(argv);
-    await createProgram(output, json).parseAsync(argv);
+    const program = createProgram(output, json);
+    await program.parseAsync(separateChildArguments(program, argv.slice(2)), { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) {
       // Commander has already printed the message.
