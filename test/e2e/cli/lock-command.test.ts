@@ -117,7 +117,9 @@ describe('latchkey lock in an interactive shell', () => {
       ({ pid, parent }) => parent === wrapper && hasVariable(pid, '_LATCHKEY_LOCK_KEEPER'),
     );
     process.kill(Number(keeper?.pid), 'SIGKILL');
-    expect([(await shell.ended).code, identityOf(worker)]).toEqual([6, null]);
+    const { code, output } = await shell.ended;
+    // Left alone, the worker would end too, but without a signal.
+    expect([code, output.match(/SIG\w+/g), identityOf(worker)]).toEqual([6, ['SIGTERM'], null]);
   });
 
   it('leaves the queue on Ctrl-C', async () => {
@@ -140,6 +142,16 @@ describe('latchkey lock in an interactive shell', () => {
 });
 
 describe('the command of latchkey lock', () => {
+  it('gets its own options without "--"', async () => {
+    const command = `${LATCHKEY} lock options printf '%s,' --version 2.4.1 --help -- --json`;
+    const { ended } = startShell(command, { pty: false, endpoints: cluster.endpoints });
+    expect(await ended).toEqual({ code: 0, output: '--version,2.4.1,--help,--,--json,' });
+  });
+
+  it.each(['', '--shared', '--permits 2', '--also second'])('succeeds under its lock, with "%s"', async (flags) => {
+    expect((await lock(false, 'true', flags).ended).code).toBe(0);
+  });
+
   it('can open its terminal', async () => {
     expect(await lock(true, 'echo prompt >/dev/tty').ended).toEqual({
       code: 0,

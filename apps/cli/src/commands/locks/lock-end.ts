@@ -3,6 +3,9 @@ import type { Lock } from '@latchkey/sdk';
 /** The largest share of the TTL by which a command is stopped early. More would let a short election stop every command. */
 const MAX_LEAD = 1 / 4;
 
+/** Short enough that a command which ignores SIGTERM is killed before its lock expires. */
+export const defaultKillAfterMs = (ttlMs: number): number => Math.min(1_000, ttlMs * MAX_LEAD);
+
 export type LockEnd = {
   /** Aborts when the command must begin to end. */
   readonly signal: AbortSignal;

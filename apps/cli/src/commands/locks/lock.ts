@@ -1,6 +1,9 @@
 import { hostname } from 'node:os';
 import { basename } from 'node:path';
 import type { Command } from 'commander';
+import type { Latchkey, Lock } from '@latchkey/sdk';
+import { CliError } from '../../cli-error.js';
+import { EXIT_CODE } from '../../exit-code.js';
 import { userName } from '../../client/user-name.js';
 import { isKeeper } from '../../command-runner/lock-keeper.js';
 import type { Output } from '../../output/output.js';
@@ -37,13 +40,31 @@ export function addLockCommand(program: Command, output: Output): void {
           .finally(cancelNote)
           .catch((error: unknown) => rethrowWithHolder(error, latchkey, names));
         try {
-          return await run(lock);
+          const status = await run(lock);
+          if (status === EXIT_CODE.ok) await confirmHeld(latchkey, names, lock);
+          return status;
         } finally {
           // An unconfirmed release must not hide the command's exit status. The session ends with this process anyway.
           await lock[Symbol.asyncDispose]();
         }
       });
     });
+}
+
+/** The notice of a forced release may still be on its way. If no node responds, the lease vouches for the lock. @throws CliError (lost) */
+async function confirmHeld(latchkey: Latchkey, names: readonly string[], lock: Lock): Promise<void> {
+  const confirm = async (name: string): Promise<void> => {
+    const state = await latchkey
+      .lock(name)
+      .inspect()
+      .catch(() => null);
+    if (state === null || state.more === true) return;
+    if (state.holders.every((holder) => holder.fencingToken !== lock.fencingToken))
+      throw new CliError(EXIT_CODE.lost, `lost the lock ${name} before the command's end was seen`);
+  };
+  await Promise.all(names.map(confirm));
+  // A role without `read` is refused, but has the notice by now.
+  lock.assertHeld();
 }
 
 /** The command's name for the lock's owner, which other clients can read. Arguments are omitted: they may be secret or very long. */

@@ -11,12 +11,12 @@ import { parseDurationMs } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { globalOptions } from '../arguments/global-options.js';
-import { lockEnd } from './lock-end.js';
+import { defaultKillAfterMs, lockEnd } from './lock-end.js';
 
 type RunnerFlags = {
   readonly ttl: string;
   readonly waitTimeout?: string;
-  readonly killAfter: string;
+  readonly killAfter?: string;
   readonly waitChildren: boolean;
 };
 
@@ -34,7 +34,10 @@ export function addRunnerArguments(command: Command): Command {
     .argument('<command...>', 'command to run, after "--"')
     .option('--ttl <duration>', 'lease TTL: the lock expires this long after the last renewal', '10s')
     .option('--wait-timeout <duration>', 'maximum wait for the lock; 0s fails at once (default: no limit)')
-    .option('--kill-after <duration>', 'grace period between SIGTERM and SIGKILL when the lock is lost', '1s')
+    .option(
+      '--kill-after <duration>',
+      'grace period between SIGTERM and SIGKILL when the lock is lost (default: 1s, or a quarter of --ttl if that is less)',
+    )
     .option('--no-wait-children', 'release when the command exits, even if it leaves background processes')
     .usage('<name> [options] -- <command...>');
 }
@@ -49,7 +52,8 @@ export async function runLockedCommand(
   const options = globalOptions(command);
   const sessionTtlMs = parseDurationMs(flags.ttl);
   const wait = flags.waitTimeout === undefined ? {} : { waitMs: parseDurationMs(flags.waitTimeout) };
-  const killAfterMs = parseDurationMs(flags.killAfter);
+  const killAfterMs =
+    flags.killAfter === undefined ? defaultKillAfterMs(sessionTtlMs) : parseDurationMs(flags.killAfter);
   const onWaiting = (pids: readonly number[]): void =>
     output.note(`latchkey: holding ${name} until the command's remaining processes exit (pid ${pids.join(', ')})`);
   if (hasControllingTerminal()) return output.exitWith(await runWithKeeper(onWaiting));
@@ -102,6 +106,8 @@ async function runHolding(
     if (lost.aborted) {
       throw new CliError(EXIT_CODE.lost, `lost the lock ${lock.name}, stopped the command: ${messageOf(lost.reason)}`);
     }
+    // After this process was stopped, the command's exit may be seen before any timer.
+    lock.assertHeld();
     return status;
   } finally {
     stopWatching();
