@@ -12,8 +12,10 @@ from __future__ import annotations
 
 import copy
 import http.client
+import inspect
 import json
 import logging
+import math
 import os
 import queue
 import random
@@ -22,6 +24,7 @@ import ssl
 import sys
 import threading
 import time
+import traceback
 import uuid
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
@@ -37,6 +40,8 @@ RETRY_PAUSE = 0.1
 REFUSED_PAUSE = 5.0
 STREAM_SILENCE = 35.0  # a node writes to every stream at least every 15 s
 SLOWEST_STEP = 30.0  # of an attempt that continues while another node is tried
+EXIT_STEP = 1.0  # of an attempt that cannot, because Python starts no more threads
+SURVEY_PATIENCE = 0.2  # for the other endpoints to say which cluster they serve, beyond the time of a request
 MAX_IDLE = 30.0  # of the connection that is kept for renewals; a firewall may forget one that is idle for longer
 FRESH_ADDRESS_WAIT = 0.2  # a slower DNS look-up only serves later requests
 
@@ -73,6 +78,8 @@ class Lock:
         """Raises LockLost if `lost` is set."""
         if self.lost.is_set():
             state = "belongs to the parent process" if self._lease.is_inherited() else "is no longer held"
+            if self._lease.is_closing() and self._lease.is_alive():
+                state = "ends with its block, because the client was closed"
             raise LockLost("LOCK_LOST", f"the lock {self.name!r} {state}")
 
 
@@ -84,10 +91,30 @@ class _Lost(threading.Event):
         self._lease = lease
 
     def is_set(self) -> bool:
-        return not self._lease.is_alive() or super().is_set()
+        return self._lease.is_closing() or not self._lease.is_alive() or super().is_set()
 
     def wait(self, timeout: float | None = None) -> bool:
         return self.is_set() or super().wait(timeout) or self.is_set()
+
+
+class _Block:
+    """What `Client.lock` returns: a context manager, or a decorator of a function that works while it is called."""
+
+    def __init__(self, manager: Any) -> None:
+        self._manager = manager
+
+    def __enter__(self) -> Lock:
+        lock: Lock = self._manager.__enter__()
+        return lock
+
+    def __exit__(self, *outcome: Any) -> None:
+        self._manager.__exit__(*outcome)
+
+    def __call__(self, function: Callable[..., Any]) -> Any:
+        kinds = (inspect.iscoroutinefunction, inspect.isgeneratorfunction, inspect.isasyncgenfunction)
+        if any(is_kind(function) for is_kind in kinds):
+            raise TypeError("a coroutine or generator would run after the lock's release; use `with` inside it")
+        return self._manager(function)
 
 
 class Client:
@@ -103,6 +130,11 @@ class Client:
         ssl_context: ssl.SSLContext | None = None,
     ) -> None:
         """A lock ends `ttl` after its last renewal. A call gives up when no node has served it for `timeout`."""
+        for name, seconds in (("ttl", ttl), ("timeout", timeout)):
+            if _seconds(name, seconds) == 0:
+                raise ValueError(f"{name} must be more than 0 seconds")
+        if ttl == math.inf:
+            raise ValueError("ttl must be finite")
         self._nodes = _Nodes(endpoints, token, ssl_context, attempt_timeout=min(ttl, timeout) / 5)
         self._ttl, self._timeout = ttl, timeout
         self._settings: list[LiveSetting] = []
@@ -110,49 +142,56 @@ class Client:
         self._reset()
         _open_clients.add(self)
 
-    @contextmanager
-    def lock(self, name: str, *, wait: float = 30.0) -> Iterator[Lock]:
+    def lock(self, name: str, *, wait: float = 30.0) -> _Block:
         """Holds an exclusive lock for a `with` block, whose end raises LockLost if the lock did not last.
 
         Raises LatchkeyError with LOCK_WAIT_TIMEOUT or LOCK_HELD if it is not free within `wait`, which may be
         `math.inf`. Not re-entrant.
         """
-        self._notice_fork()
-        entered, entry = self._entered, (threading.get_ident(), name)
-        if entry in entered:
-            raise LatchkeyError("DEADLOCK", f"this thread already holds the lock {name!r}")
-        # Requests with the same lease and caller share one queue entry, so each thread needs its own caller. A new one
-        # for each block also keeps a delayed release from ending the thread's next hold.
-        caller = uuid.uuid4().hex
-        lease, lock = self._acquire(name, caller, wait)
-        entered.add(entry)
-        try:
-            yield lock
-            lock.check()
-        finally:
-            entered.discard(entry)
-            was_held = lease.leave(name, caller, lock, until=now() + self._timeout)
-        if not was_held:
-            raise LockLost("LOCK_LOST", f"the lock {name!r} was taken away before the block ended")
+        if not isinstance(name, str):
+            raise TypeError(f"the name of a lock must be a str, not {type(name).__name__}")
+        return _Block(self._hold(name, _seconds("wait", wait)))
 
     def live(self, namespace: str, key: str, *, default: Any = None, on_change: OnChange | None = None) -> LiveSetting:
         """Follows a setting, for which `default` stands while it is missing. `on_change` runs on another thread."""
+        if not isinstance(namespace, str) or not isinstance(key, str):
+            raise TypeError("the namespace and the key of a setting must be of type str")
+        if on_change is not None and (not callable(on_change) or inspect.iscoroutinefunction(on_change)):
+            raise TypeError("on_change must be a function, and not an async one")
         self._notice_fork()
+        self._nodes.check_open()
         setting = LiveSetting(self, namespace, key, default, on_change)
+        self._nodes.check_one_cluster()
         self._settings.append(setting)
         setting._start(self._nodes, pause=0)
         return setting
 
     def close(self) -> None:
-        """Ends this process's live settings and releases its locks, so let the threads that hold one finish first."""
+        """Ends this process's live settings and waits for locks, and sets `lost` of the locks that it holds.
+
+        Each lock stays held until its block or the process ends. This waits up to `timeout` for the blocks of other
+        threads, unless it is called inside a block. It may be called in a signal handler.
+        """
         if self._nodes.would_hang():
             return
-        self._notice_fork()
-        with self._mutex:
-            for lease in self._leases:
-                lease.revoke()
-            self._nodes.close()
+        until = now() + self._timeout
+        self._nodes.is_closed = True
         _open_clients.discard(self)
+        # A signal handler may have interrupted this module inside a mutex, so only another thread may take one.
+        stopped = _in_background(self._stop)
+        if _has_interrupted_module():
+            return
+        stopped.wait()
+        if not sys.is_finalizing():
+            own = threading.get_ident()
+            is_exiting = _is_exiting()
+            # An exit handler does not wait for a block that the main thread has left open: it will never go on.
+            while running := [each for each in list(self._blocks.values()) if not is_exiting or each != (own, False)]:
+                if now() >= until or any(thread == own for thread, _ in running):
+                    return
+                time.sleep(0.01)
+        for lease in self._leases:
+            lease.revoke()
 
     def __enter__(self) -> Client:
         return self
@@ -166,6 +205,46 @@ class Client:
         self._lease: _Lease | None = None
         self._leases: list[_Lease] = []
         self._entered: set[tuple[int, str]] = set()
+        self._blocks: dict[str, tuple[int, bool]] = {}  # by caller: the thread, and whether it runs an exit handler
+
+    def _stop(self) -> None:
+        self._notice_fork()
+        self._nodes.close()
+        with self._mutex:
+            for lease in self._leases:
+                lease.ask_to_stop()
+
+    @contextmanager
+    def _hold(self, name: str, wait: float) -> Iterator[Lock]:
+        self._notice_fork()
+        entered, blocks, entry = self._entered, self._blocks, (threading.get_ident(), name)
+        if entry in entered:
+            raise LatchkeyError("DEADLOCK", f"this thread already holds the lock {name!r}")
+        # Requests with the same lease and caller share one queue entry, so each thread needs its own caller. A new one
+        # for each block also keeps a delayed release from ending the thread's next hold.
+        caller = uuid.uuid4().hex
+        exit_request = None
+        try:
+            blocks[caller] = threading.get_ident(), _is_exiting()
+            lease, lock = self._acquire(name, caller, wait)
+            try:
+                entered.add(entry)
+                yield lock
+                lock.check()
+            except SystemExit as error:
+                if error.code not in (None, 0) or lease.is_inherited():
+                    raise
+                exit_request = error  # which reports a success
+            finally:
+                entered.discard(entry)
+                was_alive = lease.is_alive()
+                was_held = lease.leave(name, caller, lock, until=now() + self._timeout)
+        finally:
+            blocks.pop(caller, None)
+        if not was_held or (exit_request is not None and not was_alive):
+            raise LockLost("LOCK_LOST", f"the lock {name!r} was taken away before the block ended")
+        if exit_request is not None:
+            raise exit_request
 
     def _notice_fork(self, *, is_just_forked: bool = False) -> None:
         """Also runs at every use, because a server that forks in C, such as uWSGI, may not run Python's fork hooks."""
@@ -188,6 +267,7 @@ class Client:
         while True:
             lease = self._join_lease(until=now() + self._timeout)
             try:
+                self._nodes.check_one_cluster()
                 return lease, lease.acquire(name, caller, wait_until, until)
             except BaseException as error:
                 lease.leave(name, caller, None, until)
@@ -195,14 +275,36 @@ class Client:
                     raise
 
     def _join_lease(self, until: float) -> _Lease:
-        self._nodes.check_usable()
+        self._nodes.check_open()
         with self._mutex:
             while self._lease is None or not self._lease.join():
+                self._nodes.check_open()
                 if now() >= until:
                     raise LatchkeyError("UNAVAILABLE", "no lease was granted in time", "safe")
                 self._lease = _Lease(self._nodes, self._ttl, until)
+                self._nodes.histories = None  # the previous lease may have ended with a move to another cluster
                 self._leases = [*(lease for lease in self._leases if lease.is_alive()), self._lease]
             return self._lease
+
+
+def _seconds(name: str, value: Any) -> float:
+    if isinstance(value, bool) or not isinstance(value, (int, float)):
+        raise TypeError(f"{name} must be a number of seconds, not {type(value).__name__}")
+    if math.isnan(value):
+        raise ValueError(f"{name} must be a number of seconds, not NaN")
+    return max(value, 0)  # such as the time that is left until a deadline
+
+
+def _is_exiting() -> bool:
+    """Whether the caller runs in an `atexit` handler."""
+    main = threading.main_thread()
+    return threading.get_ident() == main.ident and not main.is_alive()
+
+
+def _has_interrupted_module() -> bool:
+    """Whether this thread was already in this module when it called it, as in a signal handler or a destructor."""
+    is_own = [frame.f_globals is globals() for frame, _ in traceback.walk_stack(inspect.currentframe())]
+    return any(outer and not inner for inner, outer in zip(is_own, is_own[1:]))
 
 
 _open_clients: set[Client] = set()
@@ -245,6 +347,9 @@ class _Lease:
     def is_inherited(self) -> bool:
         return self._nodes.is_inherited()
 
+    def is_closing(self) -> bool:
+        return self._nodes.is_closed
+
     def is_alive(self) -> bool:
         if self.is_inherited():
             return False
@@ -274,6 +379,9 @@ class _Lease:
             try:
                 # Repeating it, on any node, finds the same queue entry.
                 granted = self._nodes.attempt("POST", _lock_path(name, "acquire"), body, wait)
+                if self.is_closing():
+                    self._queued.add(caller)
+                    self._nodes.check_open()
             except LatchkeyError as error:
                 if "stayQueued" in body and error.retry != "never":
                     self._queued.add(caller)
@@ -328,18 +436,29 @@ class _Lease:
                 self.revoke()
         return was_held
 
+    def ask_to_stop(self) -> None:
+        """Tells the blocks to end. The lease is renewed until the last one has, which then revokes it."""
+        with self._mutex:
+            self._is_retired = True
+            is_unused = self._users == 0
+            for lock in self._locks.values():
+                lock.lost.set()
+        if is_unused:
+            self.revoke()
+
     def revoke(self) -> None:
         was_alive = self.is_alive()
         self._end()
         if was_alive:
             with suppress(LatchkeyError):  # without renewals, it expires
-                self._nodes.call(now() + self._ttl / 5, "DELETE", f"/v1/leases/{self._id}")
+                self._nodes.call(now() + self._ttl / 5, "DELETE", f"/v1/leases/{self._id}", outlives_close=True)
 
     def _release(self, name: str, caller: str, until: float) -> bool:
         body = {"lease": self._id, "caller": caller}
         try:
             # With the key, a repeated release reports the outcome of the first.
-            self._nodes.call(until, "POST", _lock_path(name, "release"), body, {"Idempotency-Key": uuid.uuid4().hex})
+            headers = {"Idempotency-Key": uuid.uuid4().hex}
+            self._nodes.call(until, "POST", _lock_path(name, "release"), body, headers, outlives_close=True)
         except LatchkeyError as error:
             if error.code not in ("LOCK_NOT_HELD", "LEASE_NOT_FOUND"):
                 raise
@@ -364,7 +483,9 @@ class _Lease:
         try:
             body = {"holding": [lock.fencing_token for lock in holding]}
             path = f"/v1/leases/{self._id}/keepalive"
-            sent, renewed = self._nodes.call(lambda: self._deadline, "PUT", path, body, kept=self._kept)
+            sent, renewed = self._nodes.call(
+                lambda: self._deadline, "PUT", path, body, kept=self._kept, outlives_close=True
+            )
         except LatchkeyError as error:
             if not self._ended.is_set() and not self.is_inherited():
                 log.warning("the lease was not renewed, so its locks are lost: %s", error)
@@ -428,7 +549,7 @@ class LiveSetting:
             except LatchkeyError as error:
                 if nodes.is_inherited():  # this thread has survived a fork, and another has taken over
                     return
-                if self._error is None and not nodes.closed.is_set():
+                if self._error is None and not nodes.is_closed:
                     log.warning("the setting %r keeps its last value: %s", self._key, error)
                 self._error = error
                 pause = REFUSED_PAUSE if error.retry == "never" else RETRY_PAUSE * random.uniform(1, 5)
@@ -441,7 +562,7 @@ class LiveSetting:
                 fields[name] = text
                 continue
             # A blank line completes an event. One that was cut off is sent again.
-            nodes.check_usable()
+            nodes.check_open()
             event = json.loads(fields.get("data", "{}"))
             if fields.get("event") == "ended":
                 raise _error_of(event)
@@ -513,6 +634,8 @@ class _Attempt:
 
     def __init__(self, turn: int, *, is_patient: bool, kept: _KeptConnection | None = None) -> None:
         self.kept, self.is_reused = kept, False
+        self.outlives_close = False  # it keeps or ends a lock
+        self.has_thread = True
         self.turn, self.is_patient, self.is_cancelled = turn, is_patient, False
         self.step = "the DNS look-up"
         self.started = now()
@@ -535,8 +658,9 @@ class _Resolver:
                 self._done = _in_background(self._look_up)
             return self._done
 
-    def addresses(self) -> list[str]:
-        self.start(again=True).wait(FRESH_ADDRESS_WAIT if self._addresses else None)
+    def addresses(self, *, refresh: bool) -> list[str]:
+        if refresh or not self._addresses:
+            self.start(again=True).wait(FRESH_ADDRESS_WAIT if self._addresses else None)
         if addresses := self._addresses:
             return addresses
         raise socket.gaierror(self._error)
@@ -559,6 +683,10 @@ class _Nodes:
         self._urls = [urlsplit(endpoint) for endpoint in endpoints]
         if not self._urls or any(url.scheme not in ("http", "https") or not url.hostname for url in self._urls):
             raise ValueError("endpoints must be a list of http:// or https:// URLs")
+        if ssl_context is not None and not any(url.scheme == "https" for url in self._urls):
+            raise ValueError("ssl_context is given, but no endpoint uses https://")
+        if token is not None and not isinstance(token, str):
+            raise TypeError(f"token must be a str, not {type(token).__name__}")
         if token is not None and not (token.isascii() and token.isprintable()):
             raise ValueError("the token has a line break or another character that a header cannot carry")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
@@ -566,6 +694,8 @@ class _Nodes:
         if ssl_context is None and any(url.scheme == "https" for url in self._urls):
             self._ssl_context = ssl._create_default_https_context()  # which an application may replace (PEP 476)
         self._turn = 0
+        self.is_closed = False  # set before `closed`, which takes a mutex
+        self.histories: dict[str, str] | None = None  # by endpoint
         self._latency = 0.0  # how long the latest successful attempt of `call` took, or would have on a new connection
         self._reset()
 
@@ -581,13 +711,13 @@ class _Nodes:
 
     def would_hang(self) -> bool:
         """While Python finalizes, no thread starts before 3.12, and one that `close` woke may have died in a mutex."""
-        return sys.is_finalizing() and (sys.version_info < (3, 12) or self.closed.is_set())
+        return sys.is_finalizing() and (sys.version_info < (3, 12) or self.is_closed)
 
     def for_child(self) -> _Nodes:
         """A copy, so that the parent's leases and threads, which refer to this one, can send nothing."""
         nodes = copy.copy(self)
         nodes._reset()
-        if self.closed.is_set():
+        if self.is_closed:
             nodes.close()
         return nodes
 
@@ -599,11 +729,40 @@ class _Nodes:
             with suppress(OSError):
                 os.close(sock.detach())
 
-    def check_usable(self) -> None:
+    def check_open(self, *, outlives_close: bool = False) -> None:
         if self.is_inherited():
             raise LatchkeyError("CLIENT_CLOSED", "this call began before the process was forked")
-        if self.closed.is_set():
+        if self.is_closed and not outlives_close:
             raise LatchkeyError("CLIENT_CLOSED", "the client is closed")
+
+    def check_one_cluster(self) -> None:
+        """Refuses endpoints of two clusters, in which two processes could hold one lock. A late response counts too."""
+        histories = self.histories
+        if histories is None:
+            histories = self.histories = self._survey()
+        known = dict(histories)
+        if len(set(known.values())) > 1:
+            self.histories = None
+            listed = ", ".join(f"{url} has the history {history}" for url, history in known.items())
+            message = f"the endpoints belong to different clusters: {listed}. List the nodes of one cluster only"
+            raise LatchkeyError("INVALID_ARGUMENT", message, details={"field": "endpoints"})
+
+    def _survey(self) -> dict[str, str]:
+        histories: dict[str, str] = {}
+
+        def ask(attempt: _Attempt) -> None:
+            with suppress(LatchkeyError), self.open("GET", "/v1/status", None, {}, SLOWEST_STEP, attempt) as response:
+                status = json.load(response)
+                if isinstance(status, dict) and status.get("historyId"):
+                    histories[self._url_of(attempt).geturl()] = status["historyId"]
+
+        if len(self._urls) > 1 and not _is_exiting():
+            # Past turns, so that a failure does not move the client on.
+            asked = [_in_background(ask, _Attempt(turn, is_patient=True)) for turn in range(-len(self._urls), 0)]
+            until = now() + SURVEY_PATIENCE + self._latency
+            for done in asked:
+                done.wait(max(0, until - now()))
+        return histories
 
     def call(
         self,
@@ -613,6 +772,7 @@ class _Nodes:
         body: object = None,
         headers: Mapping[str, str] = {},
         kept: _KeptConnection | None = None,
+        outlives_close: bool = False,
     ) -> tuple[_Times, Any]:
         """Repeats a request that is safe to repeat. Returns when its successful attempt was sent, and the result.
 
@@ -623,7 +783,7 @@ class _Nodes:
 
         def run(attempt: _Attempt) -> None:
             try:
-                with self.open(method, path, body, headers, SLOWEST_STEP, attempt) as response:
+                with self.open(method, path, body, headers, self._step_limit(attempt), attempt) as response:
                     outcome = json.load(response)
             except Exception as error:
                 outcome = error
@@ -632,12 +792,15 @@ class _Nodes:
         turn, next_at, earliest_end = -1, now(), now() + self._patience()
         try:
             while True:
-                self.check_usable()
+                self.check_open(outlives_close=outlives_close)
                 end = until() if callable(until) else until
                 if not running or next_at <= now() < end:
                     turn, next_at = max(self._turn, turn + 1 if running else 0), now() + self._attempt_timeout
                     running.append(_Attempt(turn, is_patient=True, kept=kept))
-                    _in_background(run, running[-1])
+                    running[-1].outlives_close = outlives_close
+                    if not _start_thread(run, running[-1]):
+                        running[-1].has_thread = False
+                        run(running[-1])
                 elif now() >= max(end, earliest_end):
                     self._move_on(running[0].turn)
                     message = f"{self._url_of(running[0]).netloc} timed out while waiting for {running[0].step}"
@@ -674,7 +837,10 @@ class _Nodes:
         pause = error.details.get("retryAfterMs", 0) / 1000 or RETRY_PAUSE * random.uniform(0.5, 1.5)
         if error.retry == "never" or error.code == "LOCK_HELD" or now() + pause >= until:
             raise error
-        self.closed.wait(pause)
+        if self.is_closed:  # renewals and releases go on
+            time.sleep(pause)
+        else:
+            self.closed.wait(pause)
 
     @contextmanager
     def open(
@@ -686,8 +852,8 @@ class _Nodes:
         timeout: float,
         attempt: _Attempt | None = None,
     ) -> Iterator[http.client.HTTPResponse]:
-        self.check_usable()
         attempt = attempt or _Attempt(self._turn, is_patient=False)
+        self.check_open(outlives_close=attempt.outlives_close)
         turn, url, sock = attempt.turn, self._url_of(attempt), None
         connection = (
             http.client.HTTPSConnection(url.netloc, context=self._ssl_context)
@@ -722,7 +888,7 @@ class _Nodes:
                 self._move_on(turn)
             raise
         except (OSError, ValueError, http.client.HTTPException) as error:  # ValueError: a proxy's page instead of JSON
-            if not attempt.is_cancelled:
+            if not self._is_unwanted(attempt):
                 self._move_on(turn)
             retry = "safe" if sock is None else "onlyIfIdempotent"
             message = f"{url.netloc} failed: {error!r}, while waiting for {attempt.step}"
@@ -740,9 +906,9 @@ class _Nodes:
         url = self._url_of(attempt)
         for other in self._resolvers.keys() - {url}:
             self._resolvers[other].start(again=False)  # so that a failover does not depend on the name servers
-        addresses = self._resolvers[url].addresses()
+        addresses = self._resolvers[url].addresses(refresh=attempt.has_thread)
         attempt.step = "the TCP connection"
-        timeout = SLOWEST_STEP if attempt.is_patient else self._patience()
+        timeout = self._step_limit(attempt)
         for address in addresses[:-1]:
             with suppress(OSError):
                 connection.sock = socket.create_connection((address, connection.port), self._patience())
@@ -762,6 +928,11 @@ class _Nodes:
         """The limit of a wait or stream, which runs at one node only. It grows with the delay that `call` has seen."""
         return self._attempt_timeout + self._latency
 
+    def _step_limit(self, attempt: _Attempt) -> float:
+        if not attempt.has_thread:
+            return min(self._attempt_timeout, EXIT_STEP) + self._latency
+        return SLOWEST_STEP if attempt.is_patient else self._patience()
+
     def _move_on(self, turn: int) -> None:
         if turn == self._turn:
             self._move_to(turn + 1)
@@ -774,7 +945,7 @@ class _Nodes:
 
     def _is_unwanted(self, attempt: _Attempt) -> bool:
         is_left = attempt.is_cancelled if attempt.is_patient else attempt.turn != self._turn
-        return is_left or self.closed.is_set() or self.is_inherited()
+        return is_left or (self.is_closed and not attempt.outlives_close) or self.is_inherited()
 
     def _interrupt(self) -> None:
         if self.is_inherited():  # the sockets are the parent's
@@ -796,11 +967,17 @@ def _in_background(task: Callable[..., None], *arguments: object) -> threading.E
         finally:
             done.set()
 
-    try:
-        threading.Thread(target=run, name="latchkey-request", daemon=True).start()
-    except RuntimeError:  # Python 3.12 starts no thread in an `atexit` handler
+    if not _start_thread(run):
         run()
     return done
+
+
+def _start_thread(task: Callable[..., None], *arguments: object) -> bool:
+    try:
+        threading.Thread(target=task, args=arguments, name="latchkey-request", daemon=True).start()
+    except RuntimeError:  # since 3.12, while Python exits
+        return False
+    return True
 
 
 def _lock_path(name: str, action: str) -> str:
