@@ -1,12 +1,9 @@
 import { nodeId, term } from '@latchkey/raft';
 import { describe, expect, it } from 'vitest';
-import { damageDisk } from './faults/membership-faults.js';
-import { Operator } from './faults/operator.js';
-import { canInstallTokens, isSomebodyElectable, membersAmong, missesMember } from './liveness.js';
+import { isSomebodyElectable, membersAmong } from './liveness.js';
 import { freezeFaults, rewriteSettings } from './liveness-topology.js';
 import { planFor } from './plan.js';
 import { entry, writeLog } from './test-support/facts.js';
-import { Random } from './world/random.js';
 import { World } from './world/world.js';
 
 const SEED_OF_FIVE_NODES = 1;
@@ -62,54 +59,20 @@ describe('the first start of a cluster', () => {
   });
 });
 
-async function firstLeader(seed: number, profile: 'calm' | 'secure') {
-  const world = new World({ ...planFor({ seed, profile }), nodeCount: 3, spareCount: 0 });
+async function firstLeader(seed: number) {
+  const world = new World({ ...planFor({ seed, profile: 'calm' }), nodeCount: 3, spareCount: 0 });
   for (const node of world.nodes) node.start();
   const leads = ({ incarnation }: World['nodes'][number]) => incarnation?.isLeader === true;
   await world.runUntil(SETTLE_MS, () => world.nodes.some(leads));
   const leader = world.nodes.find(leads) ?? expect.fail('nobody leads');
-  const follower = world.nodes.find((node) => node !== leader) ?? expect.fail('nobody follows');
-  return { world, leader, follower };
+  return { world, leader };
 }
-
-describe('the wait for the bootstrap token', () => {
-  it('lasts until the cluster version is raised, even while there is no leader', async () => {
-    const { world, leader } = await firstLeader(1, 'secure');
-    expect(canInstallTokens([])).toBe(false);
-    expect(canInstallTokens([leader])).toBe(false);
-    await world.runUntil(world.nowMs + SETTLE_MS);
-    expect(canInstallTokens([leader])).toBe(true);
-  });
-
-  it('is not made endless by a damaged disk', async () => {
-    const { world } = await firstLeader(1, 'secure');
-    const random = new Random(1, 'damage');
-    const isDamaged = () => {
-      damageDisk({ world, random, operator: new Operator(world, random) });
-      return world.nodes.some(({ disk }) => disk.image.damage !== null);
-    };
-    await world.runUntil(SETTLE_MS, () => world.nodes.every(({ disk }) => disk.image.lastIndex > 0));
-    expect(isDamaged()).toBe(false);
-    await world.runUntil(world.nowMs + SETTLE_MS);
-    expect(isDamaged()).toBe(true);
-  });
-
-  it('is excused only by a member that is down or cut off', async () => {
-    const { world, leader, follower } = await firstLeader(1, 'secure');
-    expect(missesMember(world, leader)).toBe(false);
-    world.network.setBlocked({ from: follower.id, to: leader.id }, true, 'never');
-    expect(missesMember(world, leader)).toBe(true);
-    world.network.healAll();
-    follower.crash({ peersLearn: false });
-    expect(missesMember(world, leader)).toBe(true);
-  });
-});
 
 describe('a leader that is shutting down when the faults end', () => {
   it('runs again if it is counted on to serve', async () => {
     let countedOn = 0;
     for (const seed of [1, 2, 3, 4, 5]) {
-      const { world, leader } = await firstLeader(seed, 'calm');
+      const { world, leader } = await firstLeader(seed);
       await world.runUntil(world.nowMs + SETTLE_MS);
       leader.stop(() => undefined);
       const { nodes: serving } = freezeFaults(world, []);

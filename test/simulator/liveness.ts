@@ -1,12 +1,11 @@
 import type { NodeId } from '@latchkey/raft';
-import { BEHAVIOURS } from '@latchkey/state-machine';
 import type { Workload } from './clients/workload.js';
 import { bandwidthOf } from './faults/network-faults.js';
 import type { Operator } from './faults/operator.js';
 import { isJoint, isQuorum, isSameMembership, membersOf, voterSetsOf } from './invariants/quorum.js';
 import { freezeFaults, rewriteSettings, type Serving } from './liveness-topology.js';
 import type { SimulatedNode } from './node/simulated-node.js';
-import { hasAuthentication, checksStoreIdentity } from './plan.js';
+import { checksStoreIdentity } from './plan.js';
 import type { World } from './world/world.js';
 
 /** See docs/internals/simulation.md. */
@@ -67,12 +66,6 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   }
   if (!hasLeader)
     return reportViolation(world, `no leader among ${quorum.map(({ id }) => id).join(', ')} within ${allowedMs} ms`);
-  // A bootstrap token waits for the cluster version, which is raised only while the leader reaches every member.
-  if (hasAuthentication(world.plan) && !(await world.runUntil(deadlineMs, () => canInstallTokens(leaders())))) {
-    const isExcused = leaders().some((leader) => missesMember(world, leader));
-    if (isExcused) return world.trace.note(world.nowMs, null, 'liveness excused');
-    return reportViolation(world, `the cluster version was not raised within ${allowedMs} ms`);
-  }
   // With cut links, not every node reaches the leader, so clients connect to the leader itself. Otherwise they avoid
   // removed nodes: each one that does not know of its removal would delay them by half a second.
   const serving = (): readonly SimulatedNode[] =>
@@ -91,20 +84,6 @@ async function checkQuorumServes(world: World, workload: Workload, { nodes: quor
   if (granted !== true)
     reportViolation(world, `three who waited for a lock were not granted it in turn within ${allowedMs} ms`);
   void prober.close();
-}
-
-export function canInstallTokens(leaders: readonly SimulatedNode[]): boolean {
-  return leaders.some(
-    ({ incarnation }) => incarnation !== null && incarnation.reader.clusterVersion >= BEHAVIOURS.clusterVersion,
-  );
-}
-
-export function missesMember({ nodes, network }: World, leader: SimulatedNode): boolean {
-  if (leader.incarnation === null) return false;
-  const members = membersOf(leader.incarnation.replica.status().membership);
-  return nodes.some(
-    ({ id, isUp }) => id !== leader.id && members.has(id) && !(isUp && network.areLinked(leader.id, id)),
-  );
 }
 
 /**

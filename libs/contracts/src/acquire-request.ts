@@ -2,7 +2,7 @@ import type { LockMode } from './records.js';
 
 export type WireQueueSpace = 'locks' | 'elections';
 
-/** Fields of `acquire` that need cluster version 5. With any of them, the queue entry belongs to one caller of the lease. */
+/** With any of these fields of `acquire`, the queue entry belongs to one caller of the lease. */
 export type LockKindFields = {
   readonly mode?: LockMode;
   /** Tells several holders under one lease apart. Default: `0`. */
@@ -15,7 +15,7 @@ export type LockKindFields = {
   readonly lockDelayMs?: number;
   /** Fencing tokens of the lease's locks that the caller keeps while it waits. Used to detect deadlocks. */
   readonly holding?: readonly number[];
-  /** Makes it a timed lock, which needs `holdId` and cluster version 9. */
+  /** Makes it a timed lock, which needs `holdId`. */
   readonly ttlMs?: number;
   /** A new lease id for the timed hold, chosen at random, so that the client can end the hold without having seen a response. */
   readonly holdId?: string;
@@ -27,11 +27,11 @@ export type AcquireRequest = LockKindFields & {
   readonly lease: string;
   /** 0 = do not wait: LOCK_HELD with `details.holder`. Absent = wait as long as the lease lives and the request is not cancelled. */
   readonly waitMs?: number;
-  /** The queue entry outlasts a time-out or cancellation, until it is released or its lease ends. Nodes before 0.4 refuse it. */
+  /** The queue entry outlasts a time-out or cancellation, until it is released or its lease ends. */
   readonly stayQueued?: boolean;
   /** Locks: any JSON, shown to whoever inspects the lock. */
   readonly owner?: unknown;
-  /** Locks: a W3C trace context, stored with the queue entry. It also asks for `waitedFor`. Nodes before 0.3 refuse it. */
+  /** Locks: a W3C trace context, stored with the queue entry. It also asks for `waitedFor`. */
   readonly traceparent?: string;
   /** Elections: the proclaimed value. */
   readonly value?: Uint8Array;

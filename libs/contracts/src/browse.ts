@@ -88,7 +88,7 @@ export type ActivitySample = {
   readonly commitMeanMs: number | null;
   readonly commitMaxMs: number | null;
   readonly diskMeanMs: number | null;
-  /** How many measurements each mean has. A leader before 0.5.0 omits them. */
+  /** How many measurements each mean has. */
   readonly commitCount?: number;
   readonly diskCount?: number;
 };

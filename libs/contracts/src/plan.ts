@@ -52,13 +52,13 @@ export type ConfigWarning = {
  * - `OLD_NAMESPACE`: a new folder's file has no readers, and services read its keys from another namespace.
  * - `PART_OF_COMMIT`: an undo or rollback leaves what the same commit changed in other namespaces.
  * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
- * - `HIDES_EDIT`: an undo, or with older CLIs a file, hides a hand edit or a secret of another layer.
+ * - `HIDES_EDIT`: an undo hides a hand edit or a secret of another layer.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
  * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that is stored.
  */
 export type ConfigNote = { readonly code: string; readonly keys: readonly string[]; readonly message: string };
 
-/** Each is absent if there are none. A node before 0.4 gives no warnings, and one before 0.5 no notes. */
+/** Each is absent if there are none. */
 export type Warned = { readonly warnings?: readonly ConfigWarning[]; readonly notes?: readonly ConfigNote[] };
 
 export const warned = (warnings: readonly ConfigWarning[] = [], notes: readonly ConfigNote[] = []): Warned => ({
@@ -92,7 +92,7 @@ export type ReviewOptions = {
   readonly timeoutMs?: number;
 };
 
-/** Whether a list of writes needs the operation `configApply`. The plainer operations work with older nodes, and without `read`. */
+/** Whether a list of writes needs the operation `configApply`. The plainer operations work without `read`. */
 export const needsReview = ({ strict, dryRun, check }: ReviewOptions, writes: readonly unknown[]): boolean =>
   Boolean(strict) ||
   Boolean(dryRun) ||

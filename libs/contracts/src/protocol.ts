@@ -52,7 +52,7 @@ export type WatchFrame = readonly (readonly [watchId: number, message: WatchMess
  * Node → client, event `node`: who it is and whom it follows (itself when it leads, null when it knows of no leader or cannot keep up
  * with it). Sent when the connection opens, and whenever it changes. Where the nodes are is not said:
  * the client knows endpoints of its own.
- * `historyId` differs between clusters whose revisions are unrelated; it is absent until the node has applied cluster version 5.
+ * `historyId` differs between clusters whose revisions are unrelated; it is absent until the node has loaded it.
  * `lineage` comes only from a node with standbys. A new history keeps it if a process of the cluster has seen it replace the old one.
  */
 export type NodeAnnouncement = readonly [nodeId: string, leaderId: string | null, historyId?: string, lineage?: string];

@@ -25,7 +25,7 @@ export type LockMode = 'exclusive' | 'shared' | 'semaphore';
 
 export type WireQueueEntry = {
   readonly lease: string;
-  /** The process behind the lease; null if it has not registered one. Absent before 0.3, and late in a very large response. */
+  /** The process behind the lease; null if it has not registered one. Absent late in a very large response. */
   readonly instance?: InstanceInfo | null;
   /** JSON given at acquire; null when there was none. */
   readonly owner: unknown;

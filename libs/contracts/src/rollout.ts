@@ -85,7 +85,7 @@ export type ParticipantState = 'asked' | 'accepted' | 'applying' | 'canary';
 export type RolloutStatus = RolloutSummary & {
   /** The responding node's wall clock. */
   readonly nowMs: number;
-  /** What the check has found, and promoted keys that later writes or layers hide. Older nodes omit it. */
+  /** What the check has found, and promoted keys that later writes or layers hide. */
   readonly warnings?: readonly ConfigWarning[];
   /** The first of them: those that the roll-out waits for, then the canaries. Empty once it has ended. */
   readonly instances: readonly (InstanceInfo & { readonly lease: string; readonly state: ParticipantState })[];
@@ -100,7 +100,7 @@ export type ReaderStatus = InstanceInfo & {
   readonly state: 'current' | 'behind' | 'rejected' | 'canary';
   /** The cluster's revision when it last accepted the stored settings; 0 while it is starting. */
   readonly revision: number;
-  /** For a current reader, that of the last write to its settings, whenever it started. Older nodes omit it. */
+  /** For a current reader, that of the last write to its settings, whenever it started. */
   readonly writeRevision?: number;
   /** For a reader that is behind while its status is polled: for how long its process has not responded. */
   readonly silentMs?: number;
@@ -123,6 +123,6 @@ export type RolloutAssignment = {
   readonly readers: readonly number[];
   /** The changes that touch those readers. Values are as they would be stored; null deletes. */
   readonly changes: readonly { readonly key: string; readonly value: Uint8Array | null }[];
-  /** In the plan of a folder, for an SDK from 0.6 on: the changes of further namespaces, which are stored together with these. */
+  /** In the plan of a folder: the changes of further namespaces, which are stored together with these. */
   readonly otherLayers?: readonly Pick<RolloutAssignment, 'namespace' | 'changes'>[];
 };

@@ -43,7 +43,7 @@ import { EvictionWatches } from './locks/eviction-watches.js';
 import { AesGcmCipher } from './secrets/aes-gcm-cipher.js';
 import { SecretSealer } from './secrets/secret-sealer.js';
 import { SecretWrites } from './secrets/secret-writes.js';
-import { BEHAVIOURS, CLUSTER_IDENTITY } from '@latchkey/state-machine';
+import { CLUSTER_IDENTITY } from '@latchkey/state-machine';
 import type { AccessControl } from './auth/access-control.js';
 import { attachAccess } from './auth/attach-access.js';
 import { AuthAdministration } from './auth/auth-administration.js';
@@ -142,7 +142,6 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     ...configParts(core, past, parts),
     locks,
     waits: problems.waits,
-    requireUpgrade: (feature, version = BEHAVIOURS.clusterVersion) => node.clusterVersion.require(feature, version),
     leases,
     rollCall,
     acquisitions,

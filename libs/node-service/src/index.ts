@@ -50,3 +50,4 @@ export type { CandidateNode, ElectionHost, Readiness, Route } from './standby/el
 export type { Standbys } from './standby/standbys.js';
 export { commandLine, type Finding } from './problems/finding.js';
 export type { Findings } from './problems/problem-finder.js';
+export { MIN_CLUSTER_VERSION, UPGRADE_STEP } from './upgrade/version-floor.js';

@@ -1,5 +1,6 @@
 import type { KeyObject } from 'node:crypto';
 import type { NodeId } from '@latchkey/raft';
+import type { Behaviour } from '@latchkey/state-machine';
 import type { IdentityLimitOptions } from './limits/limit-options.js';
 import type { RestOptions } from './cluster/rest.js';
 import type { Standbys } from './standby/standbys.js';
@@ -59,6 +60,8 @@ export type NodeOptions = {
   readonly quotaBytes?: number;
   /** The cluster version is not raised above this while the node is a member. Default: the newest. */
   readonly maxClusterVersion?: number;
+  /** Lets a test run a cluster at 5 to 8, to have a version to raise. Default: `MIN_CLUSTER_VERSION`. */
+  readonly minClusterVersion?: Behaviour;
   /** Prefixes of the locks that are held for long on purpose, and so are never a problem. Default: none. */
   readonly longHolds?: readonly string[];
   /** The processes that share this node's store. Set only with `LATCHKEY_STANDBY`. */

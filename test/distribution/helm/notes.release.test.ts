@@ -16,7 +16,6 @@ it.each([
   [3, { replicas: 1 }, ['still members']],
   [1, { replicas: 1 }, []],
   [3, { rollout: { automatic: false } }, ['one at a time']],
-  [3, { image: { repository: 'latchkey', tag: '0.3.0' } }, ['cannot take turns']],
   [3, { image: { repository: 'latchkey', tag: '0.30.0' } }, []],
 ])('with %i ready pods and %j, the notes warn of %j', async (readyReplicas, values, warnings) => {
   expect(await warningsOf(readyReplicas, values)).toEqual(warnings.map((text) => expect.stringContaining(text)));

@@ -32,19 +32,12 @@ describe('replacing pods', () => {
     ]);
   });
 
-  it('does not start while pods without the hook are a bare majority', async () => {
+  it('refuses to replace running pods that lack the hook, and names the step', async () => {
     const installed = await render(PLAIN);
-    const withReady = (manifests: Manifest[], readyReplicas: number) => [
-      ...installed.filter(({ kind }) => kind !== 'StatefulSet'),
-      { ...find(manifests, 'StatefulSet'), status: { readyReplicas } },
-    ];
-    expect(strategyOf(await renderUpgrade(withReady(installed, 2), PLAIN))).toBe('RollingUpdate');
     delete podOf(installed).containers[0].lifecycle;
-    const held = await renderUpgrade(withReady(installed, 2), PLAIN);
-    expect(strategyOf(held)).toBe('OnDelete');
-    expect(strategyOf(await renderUpgrade(withReady(held, 2), PLAIN))).toBe('OnDelete');
-    expect(strategyOf(await renderUpgrade(withReady(held, 3), PLAIN))).toBe('RollingUpdate');
-    expect(strategyOf(await renderUpgrade(withReady(installed, 0), PLAIN))).toBe('RollingUpdate');
+    await expect(renderUpgrade(installed, PLAIN)).rejects.toThrow('kubectl scale statefulset/latchkey --replicas=0');
+    find(installed, 'StatefulSet').spec.replicas = 0;
+    expect(strategyOf(await renderUpgrade(installed, PLAIN))).toBe('RollingUpdate');
   });
 });
 
@@ -62,15 +55,4 @@ it('makes valid labels of a version with build metadata', async () => {
     ([, value]) => value,
   );
   expect(new Set(values)).toEqual(new Set([`1.0.0_${'a'.repeat(57)}`, `latchkey-1.0.0_${'a'.repeat(48)}`]));
-});
-
-it('before Kubernetes 1.34, delays readiness until the last pod without the hook is replaced', async () => {
-  const delayOf = (manifests: Manifest[]) => podOf(manifests).containers[0].readinessProbe.initialDelaySeconds;
-  const installed = await render(PLAIN);
-  expect(delayOf(await renderUpgrade(installed, PLAIN))).toBeUndefined();
-  delete podOf(installed).containers[0].lifecycle;
-  const rolling = [...(await renderUpgrade(installed, PLAIN)), find(installed, 'Secret', 'latchkey-secrets')];
-  expect([delayOf(rolling), delayOf(await renderUpgrade(rolling, PLAIN))]).toEqual([30, 30]);
-  find(rolling, 'StatefulSet').status = { updatedReplicas: 3 };
-  expect(delayOf(await renderUpgrade(rolling, PLAIN))).toBeUndefined();
 });

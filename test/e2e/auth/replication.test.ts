@@ -247,11 +247,4 @@ describe('administration', () => {
     await auth.unmapCertificate(ADMIN, certificateSubject);
     await expect(access.authenticate({ certificateSubject })).rejects.toMatchObject(failure('UNAUTHENTICATED'));
   });
-
-  it('cannot enable authentication while a member could still be rolled back', async () => {
-    const cluster = await new ServiceCluster({ maxClusterVersion: 4 }).start();
-    const { auth, access } = cluster.at('n1');
-    await expect(cluster.settle(auth.enable(ANONYMOUS))).rejects.toMatchObject(failure('UPGRADE_REQUIRED'));
-    expect(access.originOf(ADMIN)).toEqual({ type: 'none' });
-  });
 });

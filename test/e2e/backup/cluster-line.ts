@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { VERSION, type NodeOptions, type NodeService, type Stores } from '@latchkey/node-service';
 import { nodeId, seededRandom, type NodeId } from '@latchkey/raft';
 import { Latchkey } from '@latchkey/sdk';
-import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { MemoryCheckpointStore, MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '@latchkey/storage-memory';
 import { expect, onTestFinished } from 'vitest';
 import { readSettings } from '../../../apps/sdk/src/connect-options.js';
@@ -35,8 +34,6 @@ export class ClusterLine {
   readonly network = new PeerNetwork(this.clock);
   readonly warnings: string[] = [];
   nodes: TestNode[];
-  /** `LATCHKEY_MAX_CLUSTER_VERSION` of whatever starts next. */
-  maxClusterVersion: number = CURRENT_BEHAVIOUR;
   private readonly random: () => number;
   private clusterId: string = randomUUID();
   private firstDisk = new MemoryDisk(randomUUID());
@@ -54,8 +51,8 @@ export class ClusterLine {
   /** Starts those of the first `count` nodes that are down, and does not wait for a leader. */
   async start(options: Partial<NodeOptions> = {}, count = this.nodes.length): Promise<void> {
     const down = this.nodes.slice(0, count).filter(({ service }) => service === null);
-    const { clusterId, maxClusterVersion } = this;
-    await this.settle(Promise.all(down.map((node) => node.start({ clusterId, maxClusterVersion, ...options }))));
+    const { clusterId } = this;
+    await this.settle(Promise.all(down.map((node) => node.start({ clusterId, ...options }))));
   }
 
   async stop(): Promise<void> {
@@ -127,7 +124,6 @@ export class ClusterLine {
       nodeId: N1,
       clock: this.clock,
       verdict: { raisesTokens: true, endsLeases: isCopy, renamesHistory: isCopy },
-      reachableVersion: this.maxClusterVersion,
       revisionAbove: (issued) => firstRevision({ ...clocks, issued }),
     });
     await this.clock.advance(100);

@@ -1,10 +1,11 @@
-import { BEHAVIOURS, clockRevision, encodeCommandBatch, RESTORE_REVISION_STEP } from '@latchkey/state-machine';
+import { clockRevision, encodeCommandBatch, type Behaviour } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { put } from '../../../libs/state-machine/src/test-support/commands.js';
 import { chances } from '../../support/chances.js';
 import { ClusterLine } from './cluster-line.js';
 
 const SEEDS = Array.from({ length: 60 }, (_, at) => at + 1);
+const VERSIONS = [5, 6, 7, 8, 9] as const;
 const STEPS = 10;
 const RESTORES = ['restore one', 'restore each of three', 'restore three at once', 'standbys'];
 const MINUTE_MS = 60_000;
@@ -22,22 +23,8 @@ async function startRestored(line: ClusterLine, below: (bound: number) => number
   await line.start({}, 2 + below(2));
 }
 
-/** Held nodes that would be restored one by one take the remedy of the command's warning. */
-async function restoreAs(
-  move: string,
-  line: ClusterLine,
-  path: string,
-  below: (bound: number) => number,
-): Promise<void> {
-  const isWarned = move === 'restore each of three' && line.maxClusterVersion < BEHAVIOURS.jumps;
-  if (move === 'restore one' || isWarned) await line.restore(path, 1);
-  else await line.restore(path, 3, move === 'restore three at once');
-  await startRestored(line, below);
-  if (isWarned) await line.tokens().then(() => line.grow());
-}
-
-const versionOf = (line: ClusterLine): number =>
-  Math.max(...line.running.map(({ node }) => node.clusterVersion.current));
+/** Runs a cluster at a version below the floor, as an earlier release did. */
+const heldAt = (version: Behaviour) => ({ minClusterVersion: version, maxClusterVersion: version });
 
 async function expectAgreement(line: ClusterLine): Promise<void> {
   await line.start();
@@ -50,8 +37,8 @@ async function expectAgreement(line: ClusterLine): Promise<void> {
 }
 
 /** A backup at that cluster version, and the last token, which is from after a later jump. */
-async function backupBeforeJump(line: ClusterLine, maxClusterVersion: number) {
-  await line.start({ maxClusterVersion });
+async function backupBeforeJump(line: ClusterLine, version: Behaviour) {
+  await line.start(heldAt(version));
   await line.tokens();
   const path = await line.backUp();
   await line.jump(false);
@@ -62,22 +49,21 @@ async function backupBeforeJump(line: ClusterLine, maxClusterVersion: number) {
 describe('fencing tokens', () => {
   it.each(SEEDS)('rise through backups, jumps, restores and growth, and all nodes agree (seed %i)', async (seed) => {
     const [line, below] = [new ClusterLine(seed), chances(seed)];
-    const mayBeHeld = seed > SEEDS.length / 2;
-    await line.start({ maxClusterVersion: 4 + (seed % 6) });
+    await line.start(heldAt(VERSIONS[seed % VERSIONS.length] ?? 9));
     let last = Math.max(...(await line.tokens()));
-    const backUp = async () => ({ path: await line.backUp(), version: versionOf(line) });
-    const backups = [await backUp()];
+    const backups = [await line.backUp()];
     const story: string[] = [];
     while (story.length < STEPS) {
       const moves = [...RESTORES, ...(line.nodes.length === 1 ? ['jump', 'jump', 'copy', 'grow'] : [])];
       const move = moves[below(moves.length)] ?? '';
       const [at, isRestore] = [below(backups.length), RESTORES.includes(move)];
-      const { path, version } = (isRestore ? backups[at] : backups.at(-1)) ?? expect.fail('no backup');
-      if (mayBeHeld && move !== 'grow') line.maxClusterVersion = Math.max(version, [4, 6, 8, 8, 9][below(5)] ?? 9);
-      story.push(`${move}${isRestore ? ` from backup ${at}` : ''} at ${line.maxClusterVersion}`);
+      const path = (isRestore ? backups[at] : backups.at(-1)) ?? expect.fail('no backup');
+      story.push(`${move}${isRestore ? ` from backup ${at}` : ''}`);
       if (move === 'grow') await line.grow();
-      else if (move.startsWith('restore')) await restoreAs(move, line, path, below);
-      else {
+      else if (move.startsWith('restore')) {
+        await line.restore(path, move === 'restore one' ? 1 : 3, move !== 'restore each of three');
+        await startRestored(line, below);
+      } else {
         if (isRestore) await line.restore(path, 1);
         await line.jump(move !== 'jump').then(() => line.start());
       }
@@ -85,20 +71,22 @@ describe('fencing tokens', () => {
       expect(Math.min(...tokens), story.join(', ')).toBeGreaterThan(last);
       last = Math.max(...tokens);
       await expectAgreement(line);
-      expect(versionOf(line)).toBeLessThanOrEqual(line.maxClusterVersion);
-      backups.push(await backUp());
+      backups.push(await line.backUp());
     }
-    if (!mayBeHeld) expect(line.warnings).not.toContainEqual(MAY_REPEAT);
+    expect(line.warnings).not.toContainEqual(MAY_REPEAT);
   });
 
-  it.each([4, 8, 9])('rise if a node is absent after the restore of a backup of version %i', async (version) => {
-    const line = new ClusterLine(1);
-    const { path, last } = await backupBeforeJump(line, version);
-    await line.restore(path, 3);
-    await line.start({}, 2);
-    expect(Math.min(...(await line.tokens()))).toBeGreaterThan(last);
-    await expectAgreement(line);
-  });
+  it.each([5, 8, 9] as const)(
+    'rise if a node is absent after the restore of a backup of version %i',
+    async (version) => {
+      const line = new ClusterLine(1);
+      const { path, last } = await backupBeforeJump(line, version);
+      await line.restore(path, 3);
+      await line.start({}, 2);
+      expect(Math.min(...(await line.tokens()))).toBeGreaterThan(last);
+      await expectAgreement(line);
+    },
+  );
 
   it('have risen before a restored node lets its first read or write through', async () => {
     const line = new ClusterLine(1);
@@ -126,15 +114,6 @@ describe('fencing tokens', () => {
     await line.stop();
     await line.start();
     expect(await line.tokens()).toEqual([first + 2]);
-  });
-
-  it.each([4, 8])('rise by a step, with a warning, in a restored cluster that is held at %i', async (version) => {
-    const line = new ClusterLine(1);
-    await line.restore((await backupBeforeJump(line, version)).path, 3);
-    await line.start({ maxClusterVersion: version });
-    expect(Math.min(...(await line.tokens()))).toBe(RESTORE_REVISION_STEP + 4);
-    expect(line.running.map(({ node }) => node.clusterVersion.current)).toEqual([version, version, version]);
-    expect(line.warnings).toContainEqual(MAY_REPEAT);
   });
 
   it.each([0, DAY_MS])('rise by a step, with a warning, if the clock is behind them (backup: +%i ms)', async (ms) => {

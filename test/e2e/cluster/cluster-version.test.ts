@@ -3,21 +3,24 @@ import { encodeCommandBatch, StateMachine, versionOfBatch } from '@latchkey/stat
 import { describe, expect, it } from 'vitest';
 import { ServiceCluster } from '../../support/service-cluster.js';
 
-const versions = (nodes: ServiceCluster): number[] => nodes.all.map(({ node }) => node.clusterVersion.current);
+/** The tests lower the floor, to have a version above it that real commands need. */
+const FLOOR = { minClusterVersion: 8 } as const;
+const HELD = { maxClusterVersion: 8 };
+
+const versions = (nodes: ServiceCluster): number[] => nodes.all.map(({ status }) => status.status().clusterVersion);
 const useFeature = (nodes: ServiceCluster): Promise<void> =>
-  nodes.settle(nodes.at('n1').node.clusterVersion.require('a semaphore', 5));
+  nodes.settle(nodes.at('n1').node.clusterVersion.require('a timed lock', 9));
 
-async function heldBackByN3(): Promise<ServiceCluster> {
-  const nodes = await new ServiceCluster({}, 'manual').start((id) => (id === 'n3' ? { maxClusterVersion: 4 } : {}));
-  return nodes;
-}
+const heldBackByN3 = (): Promise<ServiceCluster> =>
+  new ServiceCluster({ ...FLOOR, quotaBytes: 7_000 }, 'manual').start((id) => (id === 'n3' ? HELD : {}));
 
-describe('the cluster version', () => {
+describe('a cluster version above the floor', () => {
   it('is raised in a new cluster before a request is refused, even if announcements are lost', async () => {
-    const nodes = new ServiceCluster({}, 'manual');
+    const nodes = new ServiceCluster(FLOOR, 'manual');
     nodes.network.loses = (_from, _to, { type }) => type === 'leaderResponse';
     await nodes.start();
-    expect(versions(nodes)).toEqual([4, 4, 4]);
+    await nodes.clock.advance(1_500);
+    expect(versions(nodes)).toEqual([8, 8, 8]);
     nodes.network.loses = () => false;
     await useFeature(nodes);
     await nodes.clock.advance(200);
@@ -28,12 +31,24 @@ describe('the cluster version', () => {
     const nodes = await heldBackByN3();
     await expect(useFeature(nodes)).rejects.toMatchObject({
       message:
-        'a semaphore needs cluster version 5, but the cluster is at 4: n3 is held back by LATCHKEY_MAX_CLUSTER_VERSION',
+        'a timed lock needs cluster version 9, but the cluster is at 8: n3 is held back by LATCHKEY_MAX_CLUSTER_VERSION',
       body: { code: 'UPGRADE_REQUIRED', details: { laggingMembers: ['n3'] } },
     });
+    expect(nodes.at('n1').node.state.reader.quotaBytes).toBe(7_000);
     await nodes.restart('n3');
     await nodes.clock.advance(3_000);
     expect(versions(nodes)).toEqual([9, 9, 9]);
+  });
+
+  it('gates a command that needs it, and no other', async () => {
+    const nodes = await heldBackByN3();
+    const client = await nodes.connect();
+    const timed = client.timedLock('cart', { ttlMs: 60_000 });
+    const calls = Promise.allSettled([timed.acquire(), client.kv.put('key', 'value')]);
+    expect(await nodes.settle(calls)).toMatchObject([
+      { reason: { code: 'UPGRADE_REQUIRED' } },
+      { status: 'fulfilled' },
+    ]);
   });
 
   it('waits for a member that is away, which may return as an older build, until it is removed', async () => {
@@ -41,22 +56,9 @@ describe('the cluster version', () => {
     await nodes.settle(nodes.at('n2').stop());
     await nodes.restart('n3');
     await nodes.clock.advance(5_000);
-    await expect(useFeature(nodes)).rejects.toThrow('at 4: n2 is not connected');
+    await expect(useFeature(nodes)).rejects.toThrow('at 8: n2 is not connected');
     await nodes.settle(nodes.at('n1').administration.removeMember(nodeId('n2')));
     await useFeature(nodes);
-  });
-
-  it('rises as far as every member allows, and the quota is still set there', async () => {
-    const nodes = await new ServiceCluster({ quotaBytes: 7_000 }, 'manual').start((id) =>
-      id === 'n3' ? { maxClusterVersion: 5 } : {},
-    );
-    await useFeature(nodes);
-    await nodes.clock.advance(3_000);
-    expect(versions(nodes)).toEqual([5, 5, 5]);
-    expect(nodes.at('n1').node.state.reader.quotaBytes).toBe(7_000);
-    await expect(nodes.settle(nodes.at('n1').node.clusterVersion.require('a roll-out', 6))).rejects.toThrow(
-      'at 5: n3 is held back',
-    );
   });
 
   it('is required of a store by the entry that raises it', () => {
@@ -65,9 +67,9 @@ describe('the cluster version', () => {
   });
 
   it('never goes down', async () => {
-    const nodes = await new ServiceCluster({}, 'manual').start();
+    const nodes = await new ServiceCluster(FLOOR, 'manual').start();
     await useFeature(nodes);
-    await nodes.start(() => ({ maxClusterVersion: 4 }));
+    await nodes.start(() => HELD);
     expect(versions(nodes)).toEqual([9, 9, 9]);
   });
 

@@ -12,8 +12,8 @@ const HISTORY_CHANGED = { code: 'COMPACTED', details: { reason: 'historyChanged'
 type Cluster = { readonly url: string; readonly client: Latchkey; readonly recreate: () => Promise<void> };
 
 /** A node in memory, which comes back empty under the same address and cluster id. */
-async function startCluster(variables: Record<string, string> = {}): Promise<Cluster> {
-  const settings = { ...variables, LATCHKEY_CLIENT_PORT: String((await freePorts(1))[0]) };
+async function startCluster(): Promise<Cluster> {
+  const settings = { LATCHKEY_CLIENT_PORT: String((await freePorts(1))[0]) };
   let node = await startMemoryNode(settings);
   const client = await connect({ endpoints: [node.url] });
   onTestFinished(() => client.close().then(() => node.stop()));
@@ -25,11 +25,8 @@ async function startCluster(variables: Record<string, string> = {}): Promise<Clu
 }
 
 describe('a cluster that is recreated under its clients', () => {
-  it.each([
-    ['with a history id', {}],
-    ['before it has a history id', { LATCHKEY_MAX_CLUSTER_VERSION: '4' }],
-  ])('resets or ends everything that an SDK client follows, %s', async (_when, variables) => {
-    const { url, client, recreate } = await startCluster(variables);
+  it('resets or ends everything that an SDK client follows', async () => {
+    const { url, client, recreate } = await startCluster();
     const config = client.config('app');
     for (const value of [1, 2, 3]) await config.set('old', value);
     const leadership = await client.election('e').campaign('old');

@@ -1,4 +1,4 @@
-import { BEHAVIOURS, key, leaseId, prefixRange, type Command } from '@latchkey/state-machine';
+import { key, leaseId, prefixRange, type Command } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { ADMIN, ADMIN_TOKEN, ServiceCluster } from '../../support/service-cluster.js';
 import { ElectionTerms } from '../../../libs/node-service/src/browse/election-terms.js';
@@ -52,12 +52,6 @@ describe('the writes of one turn', () => {
     await proposeEach(puts(MAX_GROUP_BATCHES + 2));
     await proposeEach(puts(5, 20_000));
     expect(commandsPerEntry).toEqual([MAX_GROUP_BATCHES, 2, 3, 2]);
-  });
-
-  it('have an entry each while a node of 0.3 may read the log', async () => {
-    const { proposeEach, commandsPerEntry } = await start({ maxClusterVersion: BEHAVIOURS.fleet });
-    await proposeEach(puts(3));
-    expect(commandsPerEntry).toEqual([1, 1, 1]);
   });
 
   it("are each authorized by their own credential, not by their neighbour's", async () => {

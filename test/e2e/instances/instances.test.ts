@@ -73,22 +73,6 @@ describe('an instance in the SDK', () => {
     expect([reader.lastApplied - before, reader.instances.leaseIds().length]).toEqual([1, 1]);
   });
 
-  it('does without version 6, writes nothing meanwhile, and registers after the upgrade', async () => {
-    const nodes = await new ServiceCluster({}, 'manual').start((id) => (id === 'n3' ? { maxClusterVersion: 5 } : {}));
-    const client = await nodes.connect();
-    await nodes.settle(client.lock('a').acquire());
-    const holder = async (): Promise<unknown> => (await nodes.settle(client.lock('a').inspect())).holders[0]?.instance;
-    expect(await holder()).toBeNull();
-    await expect(nodes.settle(client.instances())).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
-    const { reader } = nodes.at('n1').node.state;
-    const before = reader.lastApplied;
-    await nodes.clock.advance(20_000);
-    expect(reader.lastApplied).toBe(before);
-    await nodes.restart('n3');
-    await nodes.clock.advance(20_000);
-    expect(await holder()).toEqual(instance('latchkey'));
-  });
-
   it.each([
     [{ 'a b': 'c' }, "a label's name must start"],
     [{ a: 1 }, 'labels.a: must be text'],

@@ -24,13 +24,10 @@ class Site {
     onTestFinished(() => this.clock.stop());
   }
 
-  async restart({
-    isEmpty = false,
-    ...options
-  }: { isEmpty?: boolean; maxClusterVersion?: number } = {}): Promise<void> {
+  async restart({ isEmpty = false } = {}): Promise<void> {
     this.#nodes[0]?.crash();
     if (isEmpty) this.#nodes[0] = new TestNode(ID, this.#parts);
-    await this.#nodes[0]?.start(options);
+    await this.#nodes[0]?.start();
     await this.clock.advance(3_000);
   }
 
@@ -50,21 +47,6 @@ class Site {
 }
 
 describe('a live object', () => {
-  it('works without a warning below cluster version 6, and reports after the upgrade', async () => {
-    using warned = vi.spyOn(process, 'emitWarning');
-    const site = new Site();
-    await site.restart({ maxClusterVersion: 5 });
-    const config = (await site.connect()).config('app');
-    const live = await site.finish(config.live(''));
-    await site.finish(config.set('max', 2));
-    expect(live.value).toEqual({ max: 2 });
-    await expect(site.finish(config.status())).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
-    await site.restart();
-    await site.finish((await site.finish(config.rollout([{ key: 'max', value: 3 }], { stages: [] }))).done());
-    expect(live.value).toEqual({ max: 3 });
-    expect(warned).not.toHaveBeenCalled();
-  });
-
   it('drops its candidate in a new history, and reports no revision of the old one', async () => {
     const site = new Site();
     await site.restart();

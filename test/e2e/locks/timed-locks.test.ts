@@ -30,16 +30,6 @@ it('a timed hold is extended over HTTP, and listed and unlocked by the CLI', asy
   expect(await setTtl(hold.id, 1_000)).toContain('LEASE_NOT_FOUND');
 });
 
-it('below cluster version 9, each call says so', async () => {
-  const { client, setTtl } = await start({ LATCHKEY_MAX_CLUSTER_VERSION: '8' });
-  const lock = client.timedLock('cart', TERMS);
-  const names = Array.from({ length: 65 }, (_, index) => `item/${index}`);
-  for (const call of [() => lock.acquire(), () => lock.resume('1'.repeat(16)), () => client.lockAll(names).acquire()])
-    await expect(call()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
-  expect(await setTtl((await client.lease(TERMS)).id, 1_000)).toContain('UPGRADE_REQUIRED');
-  await client.lockAll(names.slice(1)).acquire();
-});
-
 it("holds beyond an identity's limit are refused, and another process can still connect to release one", async () => {
   const { client, options } = await start({
     LATCHKEY_BOOTSTRAP_TOKEN: 'the-bootstrap-token-of-this-cluster',

@@ -227,10 +227,17 @@ describe('the reports', () => {
 });
 
 describe('the cluster version', () => {
+  it('rises to the floor although an old process runs, because only this one can serve', async () => {
+    const { service } = await start([{ build: OLD_BUILD }]);
+    expect([service.node.isReady, service.status.status().clusterVersion]).toEqual([true, 9]);
+  });
+
   it.each(['healthy', 'frozen', 'crashed'] as const)(
     'waits for an old %s process that only a refresh shows',
     async (kind) => {
-      const { standbys, service, settle } = await start([{ ...KINDS[kind], build: OLD_BUILD }]);
+      const { standbys, service, settle } = await start([{ ...KINDS[kind], build: OLD_BUILD }], {
+        minClusterVersion: 8,
+      });
       const { clusterVersion } = service.node;
       expect(service.status.status()).toMatchObject({ clusterVersion: OLDER, laggingMembers: ['n1'] });
       await expect(settle(clusterVersion.require('this', CURRENT_BEHAVIOUR))).rejects.toMatchObject({
@@ -240,13 +247,6 @@ describe('the cluster version', () => {
       expect(clusterVersion.current).toBe(CURRENT_BEHAVIOUR);
     },
   );
-
-  it('names no host to a caller that cannot be authenticated yet', async () => {
-    const { service, settle } = await start([{ build: processBuildOf({ maxClusterVersion: 4 }) }], {
-      bootstrapToken: TOKEN,
-    });
-    await expect(settle(service.access.authenticate({}))).rejects.toThrow('(a process holds the cluster version back)');
-  });
 });
 
 describe('the tokens in the settings of a standby', () => {

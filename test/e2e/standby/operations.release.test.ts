@@ -4,7 +4,6 @@
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { expect, it } from 'vitest';
-import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { run, runCli } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
@@ -145,15 +144,14 @@ it('names the processes that lose a link', async () => {
   );
 });
 
-it('follows the keys, tokens and versions of a standby', async () => {
+it('follows the keys and tokens of a standby', async () => {
   const { url } = await createManagedDatabase();
   const [old, next] = [newEncryptionKey('old'), newEncryptionKey('next')];
-  const behind = { LATCHKEY_ENCRYPTION_KEYS: old, LATCHKEY_MAX_CLUSTER_VERSION: String(CURRENT_BEHAVIOUR - 1) };
+  const behind = { LATCHKEY_ENCRYPTION_KEYS: old };
   const ahead = { LATCHKEY_ENCRYPTION_KEYS: `${next},${old}` };
   const first = await PairProcess.start(url, behind);
   const active = await PairProcess.start(url, ahead);
   expect(await cli('config set shop/before a --secret', active)).toContain('exit 0');
-  expect(await cli('doctor', active)).toContain(`waits for ${nameOf(first)}`);
   expect(await textOf(first, '/readyz')).not.toContain(nameOf(first));
   first.program.child.kill('SIGSTOP');
   await active.active();
@@ -166,10 +164,8 @@ it('follows the keys, tokens and versions of a standby', async () => {
   await expect
     .poll(() => cli('status', active))
     .toContain(`no failure of a process: ${nameOf(first)} lacks the encryption key "next"`);
-  expect(await textOf(active, '/v1/status')).toContain(`"clusterVersion":${CURRENT_BEHAVIOUR - 1}`);
   await expect.poll(() => textOf(first, '/readyz')).toContain('lacks the encryption key');
   await first.program.stop();
-  await expect.poll(() => textOf(active, '/v1/status')).toContain(`"clusterVersion":${CURRENT_BEHAVIOUR}`);
 
   const token = 'the-bootstrap-token-of-the-standby-alone';
   const standby = await PairProcess.start(url, { ...ahead, LATCHKEY_BOOTSTRAP_TOKEN: token });

@@ -56,8 +56,8 @@ describe('the current cluster version', () => {
     expect(current).toBeGreaterThan(Math.max(...older.map((formats) => formats[kind] ?? 0)));
   });
 
-  it('requires the newest peer protocol, which the version before it does not', () => {
+  it('requires the newest peer protocol, and the lowest version that a node serves requires the oldest', () => {
     expect(protocolVersionFor(CURRENT_BEHAVIOUR)).toBe(peerProtocolVersion);
-    expect(protocolVersionFor(CURRENT_BEHAVIOUR - 1)).toBeLessThan(peerProtocolVersion);
+    expect(protocolVersionFor(9)).toBe(FORMATS['1.0']?.['peerProtocol']);
   });
 });

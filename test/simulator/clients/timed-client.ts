@@ -12,7 +12,7 @@ const SHORT_TTL_MS = 400;
 /** Longer than a takeover, during which a wait that runs out rightly fails. */
 const WAIT_MS = 12_000;
 const MEAN_THINK_MS = 100;
-const FAULTS = ['UNAVAILABLE', 'OVERLOADED', 'OUTCOME_UNKNOWN', 'UPGRADE_REQUIRED'] as const;
+const FAULTS = ['UNAVAILABLE', 'OVERLOADED', 'OUTCOME_UNKNOWN'] as const;
 const WAIT_ABORTED = new Error('aborted');
 
 type Held = { readonly hold: TimedHold; readonly sdk: SdkClient; readonly isLong: boolean };

@@ -130,18 +130,6 @@ describe('a takeover', () => {
     expect([writing.mock.calls, standby.warnings]).toEqual([[], []]);
   });
 
-  it.each([
-    ['runs', 8],
-    ['was killed', 9],
-    ['has stopped', 9],
-  ])('beside an older process that %s, may raise the cluster version to %i', async (fate, version) => {
-    standby.maxClusterVersion = 8;
-    await standby.beat();
-    await moveTo('tables');
-    if (fate !== 'was killed') await standby.beat(fate === 'runs' ? 'standby' : 'stopping');
-    expect(await active.takeOver()).toMatchObject({ reachableVersion: version });
-  });
-
   it('raises the tokens of all but a new store if the server does not tell its run', async () => {
     database = new SimulatedDatabase(clock);
     database.whyRunIsUnknown = 'denied';

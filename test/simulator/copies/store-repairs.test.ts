@@ -43,15 +43,15 @@ class Copy {
     return writer;
   }
 
-  repairs(stores = this.database.stores(), maxClusterVersion?: number) {
+  repairs(stores = this.database.stores()) {
     const { clock, warn } = this;
-    const settings = { nodeId: NODE_ID, ...(maxClusterVersion !== undefined && { maxClusterVersion }) };
+    const settings = { nodeId: NODE_ID };
     return storeRepairs({ settings, logger: { warn }, clock, openStores: async () => stores });
   }
 
   renew(found: Partial<FoundCopy> = {}, repairs = this.repairs()) {
     const databaseNowMs = this.clock.wallTimeMs();
-    const usual = { reason: 'why', verdict: JUMP, mayBeRestart: false, reachableVersion: 9, declaredRevision: null };
+    const usual = { reason: 'why', verdict: JUMP, mayBeRestart: false, declaredRevision: null };
     return repairs.renew({ ...usual, databaseNowMs, ...found });
   }
 
@@ -67,19 +67,16 @@ const WORKLOAD = [grant(1), put('plain', ''), put('leased', '', { leaseId: lease
 
 describe('a copy gets the revision of the clock, in a term of its own', () => {
   it.each([
-    { verdict: JUMP, version: 9, reachable: 8, says: /kept the leases$/, keepsLog: true },
-    { verdict: JUMP, version: 8, reachable: 9, says: /kept the leases$/, keepsLog: true },
-    { verdict: JUMP, version: 8, reachable: 8, says: /compacted the history/, keepsLog: false },
-    { verdict: JUMP, version: 8, reachable: 9, limit: 8, says: /compacted the history/, keepsLog: false },
-    { verdict: LOCKS_END, version: 9, reachable: 9, says: /ended the leases/, keepsLog: false },
-    { verdict: NEW_HISTORY, version: 9, reachable: 9, says: /new history/, keepsLog: false },
-  ] as const)('at version $version, with $reachable in reach: $says', async (given) => {
-    const { verdict, version, reachable, says, keepsLog } = given;
+    { verdict: JUMP, version: 9, says: /kept the leases$/, keepsLog: true },
+    { verdict: JUMP, version: 8, says: /kept the leases$/, keepsLog: true },
+    { verdict: LOCKS_END, version: 9, says: /ended the leases/, keepsLog: false },
+    { verdict: NEW_HISTORY, version: 9, says: /new history/, keepsLog: false },
+  ] as const)('at version $version: $says', async (given) => {
+    const { verdict, version, says, keepsLog } = given;
     const copy = new Copy();
     const before = copy.write(version, ...WORKLOAD).machine;
     const [first, { disk }] = [clockRevision(copy.clock.wallTimeMs()), copy.database];
-    const repairs = copy.repairs(undefined, 'limit' in given ? given.limit : undefined);
-    const renewed = await copy.renew({ verdict, reachableVersion: reachable }, repairs);
+    const renewed = await copy.renew({ verdict });
     expect(renewed).toMatchObject({ revision: first, lastIndex: copy.database.end.lastIndex });
     expect(renewed.lastIndex).toBe(before.lastApplied + (keepsLog && version === 8 ? 2 : 1));
     expect(disk.hardState).toEqual({ currentTerm: 2, votedFor: NODE_ID });
@@ -172,7 +169,7 @@ describe('a copy is left as it is', () => {
   it('if a node would refuse the new state', async () => {
     const copy = new Copy();
     copy.write(9, ...WORKLOAD);
-    const renewal = { nodeId: NODE_ID, clock: copy.clock, verdict: LOCKS_END, reachableVersion: 9 };
+    const renewal = { nodeId: NODE_ID, clock: copy.clock, verdict: LOCKS_END };
     const renewing = renewStore(copy.database.stores(), { ...renewal, revisionAbove: () => 1 });
     await expect(renewing).rejects.toBeInstanceOf(CorruptStateRows);
     expect(copy.database.disk.checkpoint).toBeNull();

@@ -1,8 +1,6 @@
 import { MAX_VOTERS, type NodeId } from '@latchkey/raft';
-import { BEHAVIOURS } from '@latchkey/state-machine';
 import { membersOf } from '../invariants/quorum.js';
 import type { SimulatedNode } from '../node/simulated-node.js';
-import { hasAuthentication } from '../plan.js';
 import type { Random } from '../world/random.js';
 import type { World } from '../world/world.js';
 import type { Operator } from './operator.js';
@@ -43,11 +41,6 @@ export function damageDisk({ world, random, operator }: MembershipFaultWorld): v
   const node = random.pick(nodesOf(world, [...membersOf(world.committed.membership)]));
   const { image } = node.disk;
   if (operator.isBusy || image.damage !== null || !isSafeToDamage(world, node.id, operator.possibleTargets)) return;
-  // The node may never start again, and a bootstrap token needs every member until the cluster version is raised.
-  const isRaised = world.nodes.some(
-    ({ incarnation }) => (incarnation?.reader.clusterVersion ?? 0) >= BEHAVIOURS.clusterVersion,
-  );
-  if (hasAuthentication(world.plan) && !isRaised) return;
   const damage = image.damageAtRandom(random);
   if (damage === null) return;
   world.note(node, 'damaged', damage.type === 'entry' ? `entry ${damage.index}` : 'row');

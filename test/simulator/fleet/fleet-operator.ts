@@ -106,10 +106,7 @@ export class FleetOperator {
     try {
       await request;
     } catch (error) {
-      if (
-        hasCode(error, 'CONFLICT', 'NO_INSTANCES', 'LOCK_NOT_HELD', 'LOCK_HELD', 'UPGRADE_REQUIRED', 'STRICT_REFUSED')
-      )
-        return;
+      if (hasCode(error, 'CONFLICT', 'NO_INSTANCES', 'LOCK_NOT_HELD', 'LOCK_HELD', 'STRICT_REFUSED')) return;
       this.sdk.expect(error, OUTAGES);
     }
   }

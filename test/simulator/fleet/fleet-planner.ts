@@ -19,7 +19,7 @@ export async function planChanges({ world, random, ledger, plans }: FleetWorld, 
       ledger.count(plan.accepted ? 'planAccepted' : 'planRejected');
       plans.answered(proposal, plan.instances);
     } catch (error) {
-      sdk.expect(error, [...OUTAGES, 'UPGRADE_REQUIRED', 'TOO_MANY']);
+      sdk.expect(error, [...OUTAGES, 'TOO_MANY']);
     }
   }
   await sdk.close();

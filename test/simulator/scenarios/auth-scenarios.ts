@@ -58,8 +58,7 @@ export function manage<Result>(
   if (incarnation === null) return Promise.reject(new Interrupted());
   return new Promise((resolve, reject) => {
     const fail = (error: unknown): void => {
-      const isTransient =
-        error instanceof WireError && (error.body.retry !== 'never' || error.body.code === 'UPGRADE_REQUIRED');
+      const isTransient = error instanceof WireError && error.body.retry !== 'never';
       reject(isTransient ? new Interrupted() : new WrongResult(String(error)));
     };
     void world.sleep(TIMEOUT_MS).then(() => reject(new Interrupted()));

@@ -7,7 +7,6 @@ type Version = HistoryResult['versions'][number];
 export class CommittedState {
   revision = 1;
   compactRevision = 0;
-  isVersionRaised = false;
   /** The TTL of each live lease. */
   readonly leases = new Map<string, number>();
   private readonly versions = new Map<string, Version[]>();
@@ -25,7 +24,6 @@ export class CommittedState {
       if (change.type === 'ended') this.leases.delete(change.leaseId);
     }
     for (const outcome of outcomes) {
-      if (outcome.type === 'clusterUpdated') this.isVersionRaised = true;
       if (outcome.type === 'compacted') this.compactRevision = Math.max(this.compactRevision, outcome.compactRevision);
     }
   }

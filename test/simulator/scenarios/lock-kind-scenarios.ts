@@ -39,8 +39,7 @@ export async function mixLockKinds(run: ScenarioRun): Promise<void> {
 export async function evictHolder(run: ScenarioRun): Promise<void> {
   const lock = { space: 'locks', name: run.name } as const;
   const lease = await run.lease();
-  const grant = await run.attempt({ op: 'acquire', ...lock, lease, mode: 'shared' }, 'UPGRADE_REQUIRED');
-  if (grant === null) return;
+  const grant = await run.call({ op: 'acquire', ...lock, lease, mode: 'shared' });
   const { fencingTokens } = await run.call({ op: 'watchEvictions', lease });
   if (!(await run.call({ op: 'forceRelease', ...lock })).released) return;
   run.checkEqual('entries of the lease', fencingTokens, [grant.fencingToken]);
@@ -77,7 +76,6 @@ async function holdBriefly(
   } as const;
   const keys = [name, ...(kind.otherNames ?? [])].map((each) => `locks/${each}/${lease}.${kind.caller}`);
   const response = await run.wire.send(request).response;
-  if (isRefusal(response, 'UPGRADE_REQUIRED')) return;
   if (isRefusal(response, 'LOCK_WAIT_TIMEOUT'))
     return run.check(
       keys.every((key) => state.get(key) === null),

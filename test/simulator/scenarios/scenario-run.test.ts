@@ -15,14 +15,6 @@ function refusal(state: CommittedState, code: ErrorCode): () => unknown {
 }
 
 describe('a scenario', () => {
-  it('accepts UPGRADE_REQUIRED only if it began before the cluster version was raised', () => {
-    const state = new CommittedState();
-    const early = refusal(state, 'UPGRADE_REQUIRED');
-    state.isVersionRaised = true;
-    expect(early).toThrow(Interrupted);
-    expect(refusal(state, 'UPGRADE_REQUIRED')).toThrow(WrongResult);
-  });
-
   it('accepts LEASE_NOT_FOUND only if the lease is not live', () => {
     const state = new CommittedState();
     expect(refusal(state, 'LEASE_NOT_FOUND')).toThrow(Interrupted);

@@ -31,7 +31,6 @@ export class ScenarioRun {
   readonly random: Random;
   readonly state: CommittedState;
   private readonly counts: OperationCounts;
-  private readonly wasVersionRaised: boolean;
 
   /** @param name unique in the simulation; for keys and values that only this run uses */
   constructor(
@@ -43,7 +42,6 @@ export class ScenarioRun {
     this.random = context.random;
     this.state = context.state;
     this.counts = context.counts;
-    this.wasVersionRaised = context.state.isVersionRaised;
   }
 
   /** Sends a request that must succeed unless a fault interrupts it. */
@@ -102,8 +100,6 @@ export class ScenarioRun {
   }
 
   private isJustified(request: ClientRequest, { code }: ErrorBody): boolean {
-    // A new cluster stays at the old version until its leader is connected to every member.
-    if (code === 'UPGRADE_REQUIRED') return !this.wasVersionRaised;
     if (code !== 'LEASE_NOT_FOUND') return TRANSIENT.includes(code);
     const lease = 'lease' in request ? request.lease : 'id' in request ? request.id : undefined;
     // A repeated grant names no lease, and may find that the one it created has expired.

@@ -75,7 +75,7 @@ export const Status = z.object({
     .describe(
       'Unsafe settings of this node. `NO_AUTHENTICATION`: it listens beyond loopback with authentication off. ' +
         '`CERTIFICATE_EXPIRING`: a certificate or CA that it uses expires soon. Also `TLS_FILES_REFUSED`, `STORE_FAILING`, ' +
-        '`STORE_CORRUPT`, `STORE_BLOATED`, `DATABASE_SLOW`, `DURABILITY_WAIVED`, `STATE_DIFFERS`, `SECRETS_UNREADABLE`, `ENCRYPTION_KEYS_DIFFER` and `SECRET_FILE_LOST`. ' +
+        '`STORE_CORRUPT`, `CLUSTER_VERSION_TOO_LOW`, `STORE_BLOATED`, `DATABASE_SLOW`, `DURABILITY_WAIVED`, `STATE_DIFFERS`, `SECRETS_UNREADABLE`, `ENCRYPTION_KEYS_DIFFER` and `SECRET_FILE_LOST`. ' +
         'More codes may be added.',
     ),
 });

@@ -5,7 +5,7 @@ import { Unthrottled } from '../auth/auth.guard.js';
 import { ApiRoute } from '../docs/api-route.js';
 import type { ApiRequests } from '../transport/api-requests.js';
 import { IdempotencyKey, IdParam, Requests } from '../transport/http/parameters.js';
-import { EMPTY_AS_OBJECT, JsonBody } from '../transport/http/route-parameters.js';
+import { JsonBody } from '../transport/http/route-parameters.js';
 import { GrantLeaseBody, KeepAliveBody, LeaseTtlBody } from './leases.dto.js';
 
 @ApiTags('Leases')
@@ -50,7 +50,7 @@ export class LeasesController {
   keepAlive(
     @Requests() requests: ApiRequests,
     @IdParam() id: string,
-    @JsonBody(EMPTY_AS_OBJECT) { holding }: KeepAliveBody,
+    @JsonBody() { holding }: KeepAliveBody,
   ): Promise<ResultOf<'leaseKeepAlive'>> {
     return requests.execute('leaseKeepAlive', { id, holding: holding ?? undefined });
   }
@@ -59,7 +59,7 @@ export class LeasesController {
   @ApiRoute({
     id: 'setLeaseTtl',
     summary: 'Renew a lease with another TTL',
-    description: 'The TTL may be shorter than before. Needs cluster version 9.',
+    description: 'The TTL may be shorter than before.',
     response: 'Lease',
     errors: ['LEASE_NOT_FOUND'],
   })

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { connect, LockNotHeldError } from '@latchkey/sdk';
+import { connect } from '@latchkey/sdk';
 import { EventStreamReader } from '../test-support/event-stream-reader.js';
 import { callNode, leaseOf, queueLength, type HttpCall } from '../test-support/http-call.js';
 import { startMemoryNode, type MemoryNode } from '../test-support/memory-node.js';
@@ -97,19 +97,4 @@ it('runs an election between HTTP and SDK candidates', async () => {
     { value: 'ready' },
     { value: 'sdk' },
   ]);
-});
-
-it('refuses the new kinds before cluster version 5, while nested locks and eviction pushes work', async () => {
-  const old = await startMemoryNode({ LATCHKEY_MAX_CLUSTER_VERSION: '4' });
-  onTestFinished(() => old.stop());
-  await using client = await connect({ endpoints: [old.url] });
-  await expect(client.rwLock('a').read().acquire()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
-  await expect(client.lock('a').history()).rejects.toMatchObject({ code: 'UPGRADE_REQUIRED' });
-  const held = await client.lock('b').acquire();
-  await expect(client.lock('a').run(() => client.lock('b').acquire({ waitMs: 50 }))).rejects.toMatchObject({
-    code: 'LOCK_WAIT_TIMEOUT',
-  });
-  await callNode(old.url, 'DELETE', '/v1/locks/b');
-  await client.kv.put('barrier', '');
-  expect(held.signal.reason).toBeInstanceOf(LockNotHeldError);
 });

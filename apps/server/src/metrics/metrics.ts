@@ -155,7 +155,6 @@ export function addProcessUsage(registry: Registry): void {
   const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
     ['process_resident_memory_bytes', 'Resident memory', rss],
     ['process_heap_used_bytes', 'Heap in use', heapUsed],
-    ['process_cpu_seconds', 'Deprecated: use process_cpu_seconds_total', cpuSeconds],
     ['process_uptime_seconds', 'Process uptime', performance.now() / 1_000],
   ];
   for (const [name, help, value] of gauges) new Gauge({ name, help, registers: [registry] }).set(value);

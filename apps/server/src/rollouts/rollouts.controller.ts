@@ -11,7 +11,7 @@ import { LazyList } from '../json/json-chunks.js';
 import type { ApiRequests } from '../transport/api-requests.js';
 import { optionalNumber } from '../transport/http/optional-number.js';
 import { IdempotencyKey, IdParam, NamespaceParam, Requests } from '../transport/http/parameters.js';
-import { EMPTY_AS_OBJECT, JsonBody, QueryFields } from '../transport/http/route-parameters.js';
+import { JsonBody, QueryFields } from '../transport/http/route-parameters.js';
 import {
   AbortRolloutBody,
   GetRolloutQuery,
@@ -124,7 +124,7 @@ export class RolloutsController {
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
     @IdParam() id: string,
-    @JsonBody(EMPTY_AS_OBJECT) { comment }: AbortRolloutBody,
+    @JsonBody() { comment }: AbortRolloutBody,
     @IdempotencyKey() idempotencyKey?: string,
   ): Promise<Json<'Written'>> {
     return requests.execute('rolloutAbort', { namespace, id: idOf(id), comment }, { idempotencyKey });

@@ -1,7 +1,12 @@
 import { IsIn, IsInt, IsString, Matches, Max, Min } from 'class-validator';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
-import { DEFAULT_IDENTITY_LIMITS, DEFAULT_QUOTA_BYTES } from '@latchkey/node-service';
-import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
+import {
+  DEFAULT_IDENTITY_LIMITS,
+  DEFAULT_QUOTA_BYTES,
+  MIN_CLUSTER_VERSION,
+  UPGRADE_STEP,
+} from '@latchkey/node-service';
+import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 
 export const MIN_TOKEN_CHARACTERS = 32;
 export const MAX_TOKEN_CHARACTERS = 256;
@@ -174,8 +179,10 @@ export class Environment {
 
   /** Holds the cluster version back, so that a rollback stays possible after the last node is upgraded. */
   @IsInt({ message: 'must be an integer' })
-  @Min(BASE_CLUSTER_VERSION, { message: `must be between ${BASE_CLUSTER_VERSION} and ${CURRENT_BEHAVIOUR}` })
-  @Max(CURRENT_BEHAVIOUR, { message: `must be between ${BASE_CLUSTER_VERSION} and ${CURRENT_BEHAVIOUR}` })
+  @Min(MIN_CLUSTER_VERSION, {
+    message: `must be at least ${MIN_CLUSTER_VERSION}, the lowest cluster version that this release serves: ${UPGRADE_STEP}`,
+  })
+  @Max(CURRENT_BEHAVIOUR, { message: `must be at most ${CURRENT_BEHAVIOUR}` })
   LATCHKEY_MAX_CLUSTER_VERSION: number = CURRENT_BEHAVIOUR;
 
   /**

@@ -121,7 +121,7 @@ async function waitForDns() {
   }
 }
 
-/** For a node that hangs, or an image older than 0.4. Returns why the pod may stop, or null. Pods cannot take turns by readiness. */
+/** For a node that hangs. Returns why the pod may stop, or null. Pods cannot take turns by readiness. */
 async function judgeByReadiness({ code, signal }) {
   if (fate === 'ends') return 'the cluster is being removed';
   if (endpoints.length < 3) return 'a cluster of fewer than three pods has no majority without it';

@@ -31,7 +31,7 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }
 ---
-# Changes nothing. Pipelines written for the chart 0.3.0 wait for this Deployment after an upgrade.
+# Changes nothing. A pipeline can wait for this Deployment after an upgrade.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- toYaml $metadata | nindent 2 }}

@@ -7,7 +7,7 @@
 {{- $selector := dict "matchLabels" (include "latchkey.selectorLabels" . | fromYaml) -}}
 {{- $scheme := include "latchkey.scheme" . | upper -}}
 {{- $isAutomatic := include "latchkey.isAutomatic" . -}}
-{{- $isUnguarded := include "latchkey.isUnguarded" . -}}
+{{- include "latchkey.requireHook" . -}}
 {{- $mayShare := ternary (dict "latchkey/anti-affinity" "preferred") dict (eq .Values.antiAffinity "preferred") -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -18,16 +18,13 @@ metadata:
   annotations:
     latchkey/initial-members: {{ quote $initial }}
     {{- include "latchkey.fixed" . | nindent 4 }}
-    {{- if $isUnguarded }}
-    latchkey/unguarded: 'true'
-    {{- end }}
 spec:
   serviceName: {{ $name }}-headless
   replicas: {{ .Values.replicas }}
   # No pod is ready without the others, so they must start together.
   podManagementPolicy: Parallel
   updateStrategy:
-    {{- if and $isAutomatic (not $isUnguarded) }}
+    {{- if $isAutomatic }}
     # It deletes a pod even while another is down. The preStop hook keeps that pod running for as long as it is needed.
     type: RollingUpdate
     rollingUpdate:
@@ -88,9 +85,7 @@ spec:
               # As process 1, a node that is still starting would miss SIGTERM. Like one that hangs, it would use up the long grace period.
               # The signal is repeated, because a shell that was just forked drops it.
               trap 'kill -TERM $node || exit; (while sleep 1 && kill -TERM $node; do :; done) 2> /dev/null & (sleep 30; kill -KILL $node) &' TERM INT
-              # The image of an older release lacks the script.
-              [ ! -f tools/with-runtime-settings.sh ] || tuned='sh tools/with-runtime-settings.sh'
-              $tuned node --enable-source-maps dist/server/bundle/main.js &
+              sh tools/with-runtime-settings.sh node --enable-source-maps dist/server/bundle/main.js &
               node=$!
               # A trapped signal interrupts `wait`.
               while wait $node; status=$?; kill -0 $node 2> /dev/null; do :; done
@@ -123,10 +118,6 @@ spec:
             terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: client, scheme: {{ $scheme }} }
-            {{- if include "latchkey.delaysReadiness" . }}
-            # One DNS cache period. The node votes and serves SDK clients meanwhile.
-            initialDelaySeconds: 30
-            {{- end }}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3

@@ -2,7 +2,7 @@ import { read, type NoFields } from './operation.js';
 
 export type StatusResult = {
   readonly clusterId: string;
-  /** Changes when the cluster is recreated or restored. Null or absent before cluster version 5. */
+  /** Changes when the cluster is recreated or restored. Null or absent until the node has loaded it. */
   readonly historyId?: string | null;
   readonly nodeId: string;
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner';
@@ -19,7 +19,7 @@ export type StatusResult = {
   readonly stateHash: string;
   readonly members: readonly Member[];
   readonly version: string;
-  /** The replicated version that decides which features are on. This and the fields below are absent on Latchkey 0.1. */
+  /** The replicated version that decides which features are on. */
   readonly clusterVersion?: number;
   /** The newest cluster version that this node's build supports. */
   readonly supportedClusterVersion?: number;
@@ -122,9 +122,9 @@ export type NodeReport<Status = StatusResult> = {
 };
 
 export type MemberHealth<Status = StatusResult> = Member & {
-  /** The member responded to the probe. Latchkey 0.1 cannot, and counts as reachable while it is connected. */
+  /** The member responded to the probe. */
   readonly reachable: boolean;
-  /** Null if the member is not connected or runs Latchkey 0.1. */
+  /** Null if the member is not connected. */
   readonly version: string | null;
   /** Committed log entries that the member lacks; null if unknown. */
   readonly lagEntries: number | null;

@@ -51,7 +51,7 @@ export type HandEdit<Value> = {
   readonly isBaseKnown: boolean;
   /** The key has a base, whose value a purge has erased. */
   readonly isBaseErased?: true;
-  /** An `extra` key whose history shows that a sync has deleted it. Absent before 0.7. */
+  /** An `extra` key whose history shows that a sync has deleted it. */
   readonly undoesDeletion?: true;
   /** Another source owns the key, and has another value for it, or a hand edit. Empty for the unnamed source. */
   readonly source?: string;
@@ -74,7 +74,7 @@ export type SyncFile = {
 
 export type SyncContext = Omit<ChangeContext, 'ifLockHeld'> &
   Pick<ReviewOptions, 'dryRun' | 'timeoutMs'> & {
-    /** Who owns the files' keys. Default: the unnamed source. This and `takeOver` need cluster version 8. */
+    /** Who owns the files' keys. Default: the unnamed source. */
     readonly source?: string;
     /** The source that hands the files' keys over. Empty for the unnamed one. */
     readonly takeOver?: string;
@@ -93,7 +93,7 @@ type SyncRequest = SyncFile &
     readonly ifSyncRevision?: number;
     /**
      * Joins the writes of one sync for an undo: a random id of the sync, the number of its earlier writes, and the namespace of the next
-     * one. Needs cluster version 9.
+     * one.
      */
     readonly step?: { readonly run: string; readonly index: number; readonly next?: string };
     readonly rollout?: RolloutPlan;
@@ -150,7 +150,7 @@ export type LayerOverrides = {
   readonly shadowed: readonly { readonly path: string; readonly by: readonly string[]; readonly isChanged: boolean }[];
 };
 
-/** `inexact` has the leases of the instances whose SDK could be asked only about a part of the change. */
+/** `inexact` is always empty. The CLI of 1.0 reads it. */
 export type JointAnswers = { readonly instances: readonly InstanceVerdict[]; readonly inexact: readonly string[] };
 
 /** Digests of what a plan has found, and of the settings and live objects that the instances' answers rest on. */
@@ -162,12 +162,10 @@ type FolderPlanResult = {
   /** `isRecorded`: the file changes no claim apart from those of its changes. */
   readonly files: readonly ((SyncResult & { readonly isRecorded: boolean }) | { readonly error: ErrorBody })[];
   readonly hidden: readonly HiddenSetting[];
-  /** Absent before 0.7. */
   readonly overrides: LayerOverrides;
   readonly basis: PlanBasis;
-  /** The cluster version is 8 or later. */
+  /** This and `recordsSteps` are always true. Without them, the CLI of 1.0 takes the node for an older one. */
   readonly hasRecords: boolean;
-  /** `configSync` takes `step`. Absent before 0.7. */
   readonly recordsSteps?: boolean;
   /** `configFolderSync` can store these changes. */
   readonly isAtomic: boolean;
@@ -239,7 +237,7 @@ const FOLDER = {
 };
 
 export const SYNC_OPERATIONS = {
-  /** One file of `latchkey config sync`. With a conflict, it writes nothing. Latchkey 0.4 lacks it. */
+  /** One file of `latchkey config sync`. With a conflict, it writes nothing. */
   configSync: sessionWrite<SyncRequest, SyncResult>({
     ...FILE,
     ...CONTEXT,
@@ -249,7 +247,11 @@ export const SYNC_OPERATIONS = {
       checkBoolean(value, field);
       if (value === true && (dryRun === true || rollout !== undefined)) refuse(field, 'allows no dry run or roll-out');
     }),
-    ifSyncRevision: optional(checkCount),
+    ifSyncRevision: optional((value, field, { step }) => {
+      checkCount(value, field);
+      // The CLI of 0.5 sends none, and would hide the hand edits in the layers of other folders.
+      if (step === undefined) refuse(field, 'needs a step; upgrade the CLI to 1.0 or later');
+    }),
     step: optional((value, field) => {
       const step = checkObject(value, field);
       checkNoOthers(step, new Set(['run', 'index', 'next']), `${field}.`);
@@ -262,13 +264,13 @@ export const SYNC_OPERATIONS = {
     timeoutMs: REVIEW.timeoutMs,
     rollout: optional(checkPlan),
   }),
-  /** What a sync of several files would do. It stores nothing. Latchkey 0.5 lacks it. */
+  /** What a sync of several files would do. It stores nothing. */
   configFolderPlan: sessionWrite<FolderRequest & Pick<ReviewOptions, 'check'>, FolderPlanResult>({
     ...FOLDER,
     folder: checkFolder,
     check: optional(checkBoolean),
   }),
-  /** Stores what `configFolderPlan` has shown, under one revision. It needs cluster version 8. */
+  /** Stores what `configFolderPlan` has shown, under one revision. */
   configFolderSync: sessionWrite<Omit<FolderRequest, 'folder'> & { readonly basis: PlanBasis }, FolderSyncResult>({
     ...FOLDER,
     basis: (value, field) => {

@@ -103,7 +103,7 @@ type EncryptionKeyUse = {
 type InNamespace = { readonly namespace: string };
 type HistoryCut = Pick<Warned, 'notes'> & { readonly revision: number; readonly purged: number };
 
-/** Sets or deletes one setting. Latchkey 0.2 lacks this operation, so the SDK does not send it. */
+/** Sets or deletes one setting. */
 type SetRequest = InNamespace &
   ChangeContext &
   Omit<WireSettingWrite, 'ifRevision'> & { readonly precondition?: Precondition };
@@ -129,10 +129,10 @@ type RollbackRequest = InNamespace &
     readonly key?: string;
     readonly prefix?: string;
     readonly toRevision: number;
-    /** Refuses with KEY_NOT_FOUND instead of deleting `key`. Latchkey 0.2 lacks this field and `precondition`. */
+    /** Refuses with KEY_NOT_FOUND instead of deleting `key`. */
     readonly mustExist?: boolean;
     readonly precondition?: Precondition;
-    /** Starts a roll-out instead of writing. Needs cluster version 6. */
+    /** Starts a roll-out instead of writing. */
     readonly rollout?: RolloutPlan;
   };
 
@@ -141,7 +141,7 @@ type UndoRequest = InNamespace &
   ReviewOptions &
   ChangeContext & {
     readonly key?: string;
-    /** Undoes it in every namespace and every step of its sync, and gives each key as `namespace/key`. Needs cluster version 9. */
+    /** Undoes it in every namespace and every step of its sync, and gives each key as `namespace/key`. */
     readonly all?: boolean;
     /** Of the change. A dry run may omit it, to find the last one. */
     readonly revision?: number;
@@ -169,7 +169,7 @@ type ImportRequest = InNamespace &
     readonly prune?: boolean;
     /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
     readonly secret?: boolean;
-    /** Starts a roll-out instead of writing. Needs cluster version 6. */
+    /** Starts a roll-out instead of writing. */
     readonly rollout?: RolloutPlan;
     /** Reads and prunes only the settings under it. Every key of the file must start with it. */
     readonly prefix?: string;
@@ -216,7 +216,7 @@ export const CONFIG_OPERATIONS = {
     InNamespace & ChangeContext & { readonly changes: readonly WireSettingWrite[] },
     Warned & { readonly revision: number; readonly changed: number }
   >({ namespace: checkNamespace, changes: checkChanges, ...CHANGE_CONTEXT }),
-  /** A change or the start of a roll-out, with the options that need a look at the settings first. Latchkey 0.3 lacks it. */
+  /** A change or the start of a roll-out, with the options that need a look at the settings first. */
   configApply: sessionWrite<ApplyRequest, ConfigDiffResult & { readonly changed: number }>({
     namespace: checkNamespace,
     changes: checkChanges,

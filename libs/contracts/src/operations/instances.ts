@@ -6,7 +6,6 @@ import { idempotentWrite, optional, read } from './operation.js';
 /** `lease` is that of the instance's session. */
 export type ListedInstance = InstanceInfo & { readonly lease: string };
 
-/** These need cluster version 6. */
 export const INSTANCE_OPERATIONS = {
   /** Sets or replaces the instance of a lease. It may follow the lease's grant in the same frame. */
   instanceRegister: idempotentWrite<

@@ -23,7 +23,7 @@ export const LEASE_OPERATIONS = {
     ttlMs: (value, field) => checkInteger(value, field, TTLS_MS),
   }),
   leaseRevoke: idempotentWrite<OfLease, { readonly revision: number }>({ id: checkLeaseId }),
-  /** Lets a lease that its client has lost expire now. Unlike a revocation, this starts lock delays. Nodes before 0.6 refuse it. */
+  /** Lets a lease that its client has lost expire now. Unlike a revocation, this starts lock delays. */
   leaseAbandon: idempotentWrite<OfLease, { readonly revision: number }>({ id: checkLeaseId }),
   /** `lost`: the tokens of `holding` that the lease does not hold. */
   leaseKeepAlive: idempotentWrite<
@@ -35,7 +35,7 @@ export const LEASE_OPERATIONS = {
   }),
   /**
    * Renews a lease through the log, and changes its TTL if one is given. With `unchangedSince`, the lease must be that of a timed
-   * hold, and an extension after that revision causes REVISION_MISMATCH. Needs cluster version 9.
+   * hold, and an extension after that revision causes REVISION_MISMATCH.
    *
    * A process that is loading its store responds to such a request with `unlogged`. `complete`: the hold has that TTL already, and
    * was renewed. `pending`: nothing has changed, so repeat the request, but the hold lasts for `remainingMs`.

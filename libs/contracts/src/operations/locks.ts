@@ -50,7 +50,7 @@ export const LOCK_OPERATIONS = {
     space: checkSpace,
     name: checkQueueName,
   }),
-  /** `blockersOf`: a lease. It asks for `waitedFor`: the holders that its plain entry has waited for, and the current ones. Nodes before 0.3 refuse it. */
+  /** `blockersOf`: a lease. It asks for `waitedFor`: the holders that its plain entry has waited for, and the current ones. */
   lockInspect: read<
     InQueue & { readonly consistency?: Consistency; readonly blockersOf?: string },
     WireLock & WaitedFor

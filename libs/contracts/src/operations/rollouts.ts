@@ -51,7 +51,7 @@ type VerdictRequest = OfLease & {
   readonly id: number;
   readonly verdict: (typeof ROLLOUT_VERDICTS)[number];
   readonly reason?: string;
-  /** Those that the verdict is for. This and the findings need cluster version 7. */
+  /** Those that the verdict is for. */
   readonly readers?: readonly number[];
   readonly unused?: readonly string[];
   readonly defaulted?: readonly string[];
@@ -64,7 +64,7 @@ const MAX_READERS_PER_REPORT = 1_000;
 
 const checkReason: FieldCheck = (value, field) => checkText(value, field, MAX_REASON_BYTES);
 
-/** A reader is one `live` of a session, under a number that its client chooses. These need cluster version 6. */
+/** A reader is one `live` of a session, under a number that its client chooses. */
 export const ROLLOUT_OPERATIONS = {
   /** Registers the reader, or replaces its report. */
   configReport: leaseWrite<ReportRequest, AtRevision>({

@@ -1,9 +1,8 @@
-import { errorBody } from '@latchkey/contracts';
-import { BEHAVIOURS, leaseId as toLeaseId, prefixRange, type Command, type Need } from '@latchkey/state-machine';
+import { leaseId as toLeaseId, prefixRange, type Command, type Need } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
-import { WireError } from '../wire/wire-error.js';
+import type { WireError } from '../wire/wire-error.js';
 import { AccessChanges } from './access-changes.js';
 import { AccessControl, type AccessParts } from './access-control.js';
 import { ANONYMOUS, principalOf, withoutRetry, type Principal } from './principal.js';
@@ -119,13 +118,6 @@ describe('a decision', () => {
       code: 'UNAVAILABLE',
       message: expect.stringContaining('lost'),
     });
-    tokens.install.mockRejectedValueOnce(
-      new WireError(errorBody('UPGRADE_REQUIRED', 'host-1', { laggingProcesses: [] })),
-    );
-    expect(await access.admit(ADMIN, watching('a'))).toMatchObject({
-      code: 'UNAVAILABLE',
-      message: expect.not.stringContaining('host-1'),
-    });
     tokens.install.mockImplementationOnce(() => Promise.resolve().then(() => apply(...ENABLE)));
     expect(await codeOf(access.admit(ADMIN, watching('a')))).toBe('ok');
   });
@@ -162,18 +154,12 @@ describe('a caller', () => {
     expect(await codeOf(access.describe(principalOf({ certificateSubject: 'CN=api' })))).toBe('UNAVAILABLE');
   });
 
-  it('is named in its entries while authentication is off, if the cluster version allows it', () => {
-    const { parts } = setUp([]);
-    const at = (clusterVersion: number): AccessControl =>
-      new AccessControl({ ...parts, reader: { ...parts.reader, clusterVersion } as never });
-    const [keyed, { clusterVersion }] = [{ type: 'idempotencyKey', idempotencyKey: 'k' } as const, BEHAVIOURS];
-    const origins = [
-      at(clusterVersion).originOf(APP, keyed),
-      at(clusterVersion).originOf(ANONYMOUS),
-      at(clusterVersion - 1).originOf(APP),
-    ];
-    expect(origins).toStrictEqual([{ ...keyed, ...APP }, { type: 'none' }, { type: 'none' }]);
-    expect(origins.slice(0, 2).map(withoutRetry)).toStrictEqual([{ type: 'none', ...APP }, { type: 'none' }]);
+  it('is named in its entries while authentication is off', () => {
+    const { access } = setUp([]);
+    const keyed = { type: 'idempotencyKey', idempotencyKey: 'k' } as const;
+    const origins = [access.originOf(APP, keyed), access.originOf(ANONYMOUS)];
+    expect(origins).toStrictEqual([{ ...keyed, ...APP }, { type: 'none' }]);
+    expect(origins.map(withoutRetry)).toStrictEqual([{ type: 'none', ...APP }, { type: 'none' }]);
     expect(principalOf({ certificateSubject: 'x'.repeat(600) }).credential).toBe(`c:${'x'.repeat(512)}`);
   });
 });
@@ -181,13 +167,7 @@ describe('a caller', () => {
 describe("an administrator's action", () => {
   function withAudit(applied = ENABLE) {
     const world = setUp(applied);
-    const access = new AccessControl({
-      ...world.parts,
-      reader: Object.create(world.log.machine, {
-        clusterVersion: { value: BEHAVIOURS.clusterVersion },
-        auth: { get: () => world.log.machine.auth },
-      }),
-    });
+    const { access } = world;
     const work = vi.fn(async () => world.log.proposed.length);
     return { ...world, work, run: (caller = ADMIN, note = NOTE) => access.audited(caller, note, work) };
   }

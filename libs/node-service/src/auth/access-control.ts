@@ -2,7 +2,6 @@ import { errorBody, type AuthInfo, type ErrorBody } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import {
   ADMIN_ONLY,
-  BEHAVIOURS,
   meets,
   TOKEN_PREFIX,
   type Actor,
@@ -30,7 +29,7 @@ const BOOTSTRAPPING = errorBody('UNAVAILABLE', 'this node has not loaded its tok
 const MAX_NOTE_CHARACTERS = 300;
 
 export type AccessParts = {
-  readonly reader: Pick<StateReader, 'auth' | 'lease' | 'clusterVersion'>;
+  readonly reader: Pick<StateReader, 'auth' | 'lease'>;
   readonly node: Pick<ClusterNode, 'hasCaughtUp'>;
   readonly readBarrier: () => Promise<unknown>;
   readonly proposer: Pick<Proposer, 'propose'>;
@@ -130,11 +129,9 @@ export class AccessControl {
       if (this.isEnabled) await tokens.install();
     } catch (error) {
       const body = bodyOf(error);
-      // These concern the installation of a configured token, not the caller's request.
-      const isOfInstall = body.code === 'OUTCOME_UNKNOWN' || body.code === 'UPGRADE_REQUIRED';
-      // The caller is not authenticated, so it gets no host names.
-      const cause = 'laggingProcesses' in body.details ? 'a process holds the cluster version back' : body.message;
-      return isOfInstall ? errorBody('UNAVAILABLE', `authentication is not set up yet (${cause})`) : body;
+      // This concerns the installation of a configured token, not the caller's request.
+      if (body.code !== 'OUTCOME_UNKNOWN') return body;
+      return errorBody('UNAVAILABLE', `authentication is not set up yet (${body.message})`);
     }
     return this.denial(principal, needs);
   }
@@ -146,9 +143,7 @@ export class AccessControl {
 
   /** Adds the credential even while authentication is off here: it may be on by the time the entry is applied. */
   originOf({ credential }: Principal, origin: CommandOrigin = NO_ORIGIN): CommandOrigin {
-    return credential === '' || this.parts.reader.clusterVersion < BEHAVIOURS.clusterVersion
-      ? origin
-      : { ...origin, credential };
+    return credential === '' ? origin : { ...origin, credential };
   }
 
   /**

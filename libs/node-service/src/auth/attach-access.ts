@@ -30,9 +30,6 @@ export function attachAccess(parts: Parts): AttachedAccess {
         get auth() {
           return (early.reader ?? reader).auth;
         },
-        get clusterVersion() {
-          return reader.clusterVersion;
-        },
         lease: (leaseId) => reader.lease(leaseId),
       },
       node,

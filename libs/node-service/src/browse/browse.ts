@@ -12,7 +12,7 @@ import {
 } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { schedulerOf } from '@latchkey/scheduler';
-import { BEHAVIOURS, key as toKey, prefixRange, queueNeed, singleKey, type Need } from '@latchkey/state-machine';
+import { key as toKey, prefixRange, queueNeed, singleKey, type Need } from '@latchkey/state-machine';
 import type { ClusterNode } from '../cluster/cluster-node.js';
 import type { NodeEvents } from '../cluster/node-events.js';
 import { settingKey } from '../config/config-command.js';
@@ -117,9 +117,7 @@ export class Browse {
   async activity(principal: Principal): Promise<ActivityResult> {
     const { node, access } = this.parts;
     await access.authorize(principal, []);
-    // A leader of an older release does not know the request.
-    if (node.replica.status().leaderId === null || node.clusterVersion.current < BEHAVIOURS.clusterVersion)
-      return this.ownActivity();
+    if (node.replica.status().leaderId === null) return this.ownActivity();
     try {
       return JSON.parse(new TextDecoder().decode(await node.askLeader('activity', new Uint8Array())));
     } catch (error) {

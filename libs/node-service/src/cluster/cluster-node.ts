@@ -46,6 +46,8 @@ import { ClusterVersion } from '../upgrade/cluster-version.js';
 import { fenceStores } from '../upgrade/fence-stores.js';
 import { PeerVersions } from '../upgrade/peer-versions.js';
 import { RestoreJump } from '../upgrade/restore-jump.js';
+import { ServingBarrier } from '../upgrade/serving-barrier.js';
+import { VersionFloor } from '../upgrade/version-floor.js';
 import { HistoryReclaimer } from '../history/history-reclaimer.js';
 import { StoreFailures } from '../health/store-failures.js';
 import { StateMismatches } from '../health/state-mismatches.js';
@@ -87,10 +89,11 @@ export class ClusterNode {
   /** The replica for clients' requests, which are refused at once while this node is behind, so that they go elsewhere. */
   readonly serving: Pick<Replica<ApplyResult>, 'propose' | 'atNextTurn' | 'readBarrier'> = {
     atNextTurn: (action) => this.replica.atNextTurn(action),
-    propose: (command, options) => this.refused() ?? this.explained(this.restoreJump.propose(command, options)),
-    readBarrier: () => this.rescuedRead() ?? this.refused() ?? this.explained(this.restoreJump.readBarrier()),
+    propose: (command, options) => this.refused() ?? this.explained(this.barrier.propose(command, options)),
+    readBarrier: () => this.rescuedRead() ?? this.refused() ?? this.explained(this.barrier.readBarrier()),
   };
   readonly clusterVersion: ClusterVersion;
+  readonly floor: VersionFloor;
   readonly peers: PeerVersions;
   readonly storeFailures: StoreFailures;
   readonly writeTest: WriteTest;
@@ -99,7 +102,7 @@ export class ClusterNode {
   readonly rest: Rest;
   private readonly followerCheck: FollowerCheck;
   private readonly reclaimer: HistoryReclaimer;
-  private readonly restoreJump: RestoreJump;
+  private readonly barrier: ServingBarrier;
   private readonly updater: ClusterUpdater;
   private readonly router = new LeaderRequestRouter();
   private readonly commitAwaiters: (() => boolean)[] = [];
@@ -120,10 +123,14 @@ export class ClusterNode {
     const { settings, clock, events, logger, random, createReplica } = parts;
     const { maxClusterVersion = CURRENT_BEHAVIOUR, quotaBytes = DEFAULT_QUOTA_BYTES } = settings;
     const fencePeers = (version: number): void => parts.transport.requireClusterVersion?.(version);
-    const stores = fenceStores(parts.stores, fencePeers);
+    const foundVersion = (version: number): void => {
+      fencePeers(version);
+      this.floor.found(version);
+    };
+    const stores = fenceStores(parts.stores, foundVersion);
     const keys = settings.encryptionKeys && { keys: keyChecksOf(settings.encryptionKeys) };
-    const transport = new PeerVersions(parts.transport, clock, { version: VERSION, maxClusterVersion, ...keys });
-    this.peers = transport;
+    const build = { version: VERSION, maxClusterVersion, supportedClusterVersion: CURRENT_BEHAVIOUR, ...keys };
+    const transport = (this.peers = new PeerVersions(parts.transport, clock, build));
     const machine = new StateMachine({
       maxHotHistoryBytes: settings.historyMemoryBytes,
       workPerStep: settings.applyWorkPerStep,
@@ -150,10 +157,13 @@ export class ClusterNode {
       incarnation: randomIncarnation(random),
     });
     const shared = { replica: this.replica, reader: machine, clock, standbys: settings.standbys };
-    const clusterVersion = (this.clusterVersion = new ClusterVersion({ ...shared, peers: transport }));
-    const restoreJump = (this.restoreJump = new RestoreJump({ ...shared, peers: transport, logger }));
-    this.updater = new ClusterUpdater({ ...shared, clusterVersion, restoreJump, quotaBytes, fencePeers, logger });
-    this.state.onReplaced(() => fencePeers(machine.clusterVersion));
+    const floor = (this.floor = new VersionFloor({ ...shared, peers: transport, logger }, settings.minClusterVersion));
+    const clusterVersion = (this.clusterVersion = new ClusterVersion({ ...shared, peers: transport, floor }));
+    const upgrade = { ...shared, floor, restoreJump: new RestoreJump({ ...shared, logger }) };
+    this.barrier = new ServingBarrier(upgrade);
+    this.updater = new ClusterUpdater({ ...upgrade, clusterVersion, quotaBytes, fencePeers, logger });
+    this.state.onApply(() => this.barrier.applied());
+    this.state.onReplaced(() => foundVersion(machine.clusterVersion));
     transport.onAnnounced(() => this.updater.check());
     events.onLeadershipReady(() => this.updater.start());
     events.onRoleChanged(() => this.updater.stop());
@@ -355,14 +365,14 @@ export class ClusterNode {
     return refusal === null ? null : Promise.reject(refusal);
   }
 
-  /** A node whose store fails loses its leader. Its clients are told the cause instead of that symptom. */
+  /** A node whose store fails, or whose cluster is too old, has no leader. Its clients are told the cause instead. */
   private explained<Result>(request: Promise<Result>): Promise<Result> {
     if (this.caughtUp) return request;
     return request.catch((error: unknown) => {
       if (!(error instanceof ReplicaError && error.code === 'NO_LEADER')) throw error;
       const trouble = this.replica.status().storeTrouble ?? this.storeFailures.recentWriteFailure();
-      if (trouble === null) throw error;
-      throw new ReplicaError('NOT_LEADER', 'safe', `this node cannot use its store: ${trouble}; request not executed`);
+      const cause = trouble === null ? this.floor.problem() : `this node cannot use its store: ${trouble}`;
+      throw cause === null ? error : new ReplicaError('NOT_LEADER', 'safe', `${cause}; request not executed`);
     });
   }
 
@@ -385,13 +395,14 @@ export class ClusterNode {
     while (!this.stopping && !this.caughtUp) {
       try {
         const { leaderLosses } = this;
-        await this.restoreJump.readBarrier();
+        await this.barrier.readBarrier();
         this.caughtUpOnce = true;
         this.caughtUp = leaderLosses === this.leaderLosses;
       } catch {
         // No leader within the read's time.
         if (HAS_ENDED.has(this.replica.status().phase)) return;
         admissionWait.look();
+        this.floor.report();
         // Pause, because a read fails at once until the node is admitted.
         await new Promise<void>((resolve) => void clock.setTimer(CATCH_UP_PAUSE_MS, resolve));
       }

@@ -58,7 +58,7 @@ export class NodeStatus {
       stateHash: state.reader.stateHash,
       members: this.members(),
       version: VERSION,
-      clusterVersion: this.node.clusterVersion.current,
+      clusterVersion: state.reader.clusterVersion,
       supportedClusterVersion: CURRENT_BEHAVIOUR,
       laggingMembers: this.node.clusterVersion.laggingMembers(),
       quota: { state: quotaStateOf(state.reader), quotaBytes, dataBytes, keyCount },
@@ -76,6 +76,7 @@ export class NodeStatus {
     const { listensBeyondLoopback = false, bootstrapToken = '', certificates = [], secretFiles } = this.settings;
     // Until it has caught up, a node cannot know whether authentication is on. It serves no data either.
     const isOpen = bootstrapToken === '' && this.node.hasCaughtUp && !this.node.state.reader.auth.isEnabled;
+    const tooOld = this.node.floor.problem();
     return [
       ...(listensBeyondLoopback && isOpen ? [{ code: 'NO_AUTHENTICATION', message: NO_AUTHENTICATION }] : []),
       ...coded(
@@ -95,6 +96,7 @@ export class NodeStatus {
       ...coded('ENCRYPTION_KEYS_DIFFER', missingPeerKeys(this.node.peers, this.node.replica.status().connectedPeers)),
       ...coded('ENCRYPTION_KEYS_DIFFER', this.processes?.keyProblems() ?? []),
       ...coded('SECRET_FILE_LOST', secretFiles?.problems() ?? []),
+      ...coded('CLUSTER_VERSION_TOO_LOW', tooOld === null ? [] : [tooOld]),
       ...coded('STORE_BLOATED', this.node.storeBloat),
       ...coded('DATABASE_SLOW', this.node.storeDelays),
       ...coded('DURABILITY_WAIVED', this.node.durabilityWaivers),
@@ -118,6 +120,8 @@ export class NodeStatus {
       return `${REJOIN_REASONS[rejoining]}: waiting for the leader to let it rejoin with an empty store`;
     }
     if (status.isRestoring) return LOADING;
+    const tooOld = this.node.floor.problem();
+    if (tooOld !== null) return tooOld;
     if (this.settings.join && membership.voters.length === 0) return 'this node waits to be added to the cluster';
     if (phase === 'admitting') return whyNotAdmitted(status);
     if (leaderId !== null && this.node.isBehind) return BEHIND;

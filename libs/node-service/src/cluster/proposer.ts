@@ -1,7 +1,6 @@
 import type { ProposeOptions, Replica } from '@latchkey/replica';
 import {
   BatchGroup,
-  BEHAVIOURS,
   encodeCommandBatch,
   versionOfCommand,
   type ApplyResult,
@@ -74,7 +73,7 @@ export class Proposer {
   }
 
   private add(batch: CommandBatch, options?: ProposeOptions): Promise<BatchResult> {
-    const weight = this.version.current < BEHAVIOURS.plans ? Infinity : batch.commands.reduce(addWeight, 0);
+    const weight = batch.commands.reduce(addWeight, 0);
     if (this.groupWeight + weight > MAX_GROUP_WEIGHT || this.callers.length === MAX_GROUP_BATCHES) this.flush();
     if (weight > MAX_GROUP_WEIGHT || !this.group.add(batch)) {
       this.flush();

@@ -6,11 +6,10 @@ import type {
   RequestOf,
   ResultOf,
   SYNC_OPERATIONS,
-  SyncContext,
 } from '@latchkey/contracts';
 import { onlyRevision } from '@latchkey/contracts';
 import { oneStep, schedulerOf } from '@latchkey/scheduler';
-import { ADMIN_ONLY, BEHAVIOURS, prefixRange, queueNeed, type Need, type Outcome } from '@latchkey/state-machine';
+import { ADMIN_ONLY, prefixRange, queueNeed, type Need, type Outcome } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { withoutRetry } from '../auth/principal.js';
 import type { Handlers, RunCall, RunHandler } from '../requests/handler.js';
@@ -29,7 +28,6 @@ import { withinNamespace } from './schema-checker.js';
 import { setSchema } from './set-schema.js';
 import { isConditionalChange, isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { differences, snapshotAt } from './snapshots.js';
-import { hasRecords } from './sync/bases.js';
 import { syncFile } from './sync/stepwise/sync-file.js';
 import { planFolder, syncFolder } from './sync/sync-folder.js';
 import { withRestOfCommits } from './undo/rest-of-commit.js';
@@ -127,19 +125,18 @@ export const CONFIG_HANDLERS = {
   },
   configUndo: {
     needs: plannedChange,
-    run: async (parts, request, call) => {
-      if (request.all === true) await parts.requireUpgrade('an undo of several namespaces', BEHAVIOURS.jumps);
-      return limited<'configUndo'>(request.all === true ? undoAll : undoChange)(parts, request, call);
-    },
+    run: limited<'configUndo'>((parts, request, call) =>
+      (request.all === true ? undoAll : undoChange)(parts, request, call),
+    ),
   },
   configImport: {
     needs: plannedChange,
     run: limited<'configImport'>(importFile),
   },
-  configSync: { needs: plannedChange, run: withSources<'configSync'>(syncFile) },
+  configSync: { needs: plannedChange, run: limited<'configSync'>(syncFile) },
   // Their commands need `plan` or `write`, and only on the namespaces that change.
-  configFolderPlan: { needs: readsFiles, run: withSources<'configFolderPlan'>(planFolder) },
-  configFolderSync: { needs: readsFiles, run: withSources<'configFolderSync'>(syncFolder) },
+  configFolderPlan: { needs: readsFiles, run: limited<'configFolderPlan'>(planFolder) },
+  configFolderSync: { needs: readsFiles, run: limited<'configFolderSync'>(syncFolder) },
   configExport: {
     needs: ({ namespace, reveal }) => onNamespace(namespace, reveal === true ? 'reveal' : 'read'),
     run: largeRead<'configExport'>(exportFile),
@@ -183,22 +180,6 @@ function limited<Name extends OperationName>(work: Work<Name>): RunHandler<Name>
     } finally {
       config.running.count -= 1;
     }
-  };
-}
-
-/** Like `limited`, for a sync. Without a record of sources, one that names its own would take the keys of all. */
-function withSources<Name extends keyof typeof SYNC_OPERATIONS>(work: Work<Name>): RunHandler<Name>['run'] {
-  const run = limited<Name>(work);
-  return async (parts, request, call) => {
-    const { source, takeOver, step }: SyncContext & { readonly step?: unknown } = request;
-    if (step !== undefined) await parts.requireUpgrade("a record of a sync's steps", BEHAVIOURS.syncSteps);
-    // A raise that is about to happen would come between the comparison and the write.
-    if (
-      (source ?? takeOver) !== undefined ||
-      (!hasRecords(parts.reader) && parts.status().laggingMembers?.length === 0)
-    )
-      await parts.requireUpgrade('a source of settings', BEHAVIOURS.sources);
-    return run(parts, request, call);
   };
 }
 

@@ -7,7 +7,6 @@ import {
 } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
 import {
-  BEHAVIOURS,
   isSecretValue,
   key as toKey,
   revision as toRevision,
@@ -126,8 +125,7 @@ function existedOnLease(reader: StateReader, key: Key, revision: number): boolea
 
 /** Whether the rollback needs a `configChange` instead of a plain write. */
 function needsChange(reader: StateReader, key: Key, origin: CommandOrigin): boolean {
-  if (reader.clusterVersion < BEHAVIOURS.clusterVersion) return false;
-  // A session may repeat the request on a 0.2 node, which accepts only the outcome of a change.
+  // A session may repeat the request on another node, which accepts only the outcome of a change.
   if (origin.type === 'session') return true;
   // The version may be from before the setting became a secret. Decided by the history, so that a repeat is the same command.
   const values = [reader.get(key), ...reader.configHistory.versions(key)].flatMap((version) => version?.value ?? []);

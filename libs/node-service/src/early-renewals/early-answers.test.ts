@@ -1,5 +1,5 @@
 import type { StorePreview } from '@latchkey/replica';
-import { ADMIN_ONLY, BEHAVIOURS, leaseId, leaseNeed, LeasePreview, type Need } from '@latchkey/state-machine';
+import { ADMIN_ONLY, leaseId, leaseNeed, LeasePreview, type Need } from '@latchkey/state-machine';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { microtasksDone, VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { EarlyRenewals } from './early-renewals.js';
@@ -15,7 +15,6 @@ type Facts = Partial<{
   isHold: boolean;
   isCleared: boolean;
   owner: string;
-  clusterVersion: number;
   leaseCount: number;
 }>;
 
@@ -30,7 +29,6 @@ async function begun(
   const reader = {
     revision: 5,
     leaseCount: 1,
-    clusterVersion: BEHAVIOURS.timedLocks,
     auth: { leaseOwner: () => owner },
     ...more,
   };
@@ -149,7 +147,6 @@ const unlogged = (kind: string, ttlMs: number) => ({
 it.each<[Facts, { ttlMs?: number; unchangedSince?: number }, unknown]>([
   [{}, {}, { revision: 5, id, ttlMs: 2_000, remainingMs: 1_900 }],
   [{}, { ttlMs: 3_000 }, null],
-  [{ clusterVersion: BEHAVIOURS.timedLocks - 1 }, {}, null],
   [{}, { unchangedSince: 4 }, null],
   [{ ...HOLD, ttlMs: null }, { unchangedSince: 4 }, null],
   [HOLD, { unchangedSince: 4 }, unlogged('complete', 2_000)],

@@ -3,7 +3,6 @@ import { commandOfEnvelope, proposedAtMsOfEnvelope, type Clock, type StorePrevie
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   ADMIN_ONLY,
-  BEHAVIOURS,
   leaseId,
   leaseNeed,
   LeasePreview,
@@ -123,7 +122,7 @@ export class EarlyRenewals {
     const [id, arrivedAtMs] = [leaseId(request.id), this.clock.nowMs()];
     const run = await this.runFor(id, isAllowed);
     const leastMs = run?.preview.leastMsOf(id) ?? null;
-    if (run === null || leastMs === null || run.preview.reader.clusterVersion < BEHAVIOURS.timedLocks) return null;
+    if (run === null || leastMs === null) return null;
     const isComplete = run.preview.ttlMsOf(id) === (wantedMs ?? leastMs);
     const ttlMs = Math.min(leastMs, wantedMs ?? Infinity);
     if (unchangedSince === undefined) return isComplete ? this.renew({ id }, isAllowed) : null;

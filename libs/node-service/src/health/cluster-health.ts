@@ -27,7 +27,7 @@ type ProbeResponse = {
   /** The leader's replication progress, which gives the lag of members that do not respond. */
   readonly progress: readonly { readonly peer: string; readonly matchIndex: number }[];
   readonly stopIntent?: StopIntent | null | undefined;
-  /** The learners that the node knows to have been voters. Nodes before 0.6 omit it. */
+  /** The learners that the node knows to have been voters. */
   readonly formerVoters?: readonly string[] | undefined;
 };
 
@@ -93,7 +93,7 @@ export class ClusterHealth {
       const version = node.peers.of(nodeId(member.id))?.version ?? null;
       const connected = node.replica.status().connectedPeers.includes(nodeId(member.id));
       const unknown = { roundTripMs: null, clockOffsetMs: null, report: null, progress: [] };
-      return { ...member, connected, reachable: connected && version === null, version, ...unknown };
+      return { ...member, connected, reachable: false, version, ...unknown };
     }
     const { report, wallTimeMs, progress, stopIntent, formerVoters } = response;
     const roundTripMs = isSelf ? 0 : Math.ceil(clock.nowMs() - startMs);

@@ -24,7 +24,7 @@ export class PeerProbes<Report extends object> {
     });
   }
 
-  /** Null if the peer does not respond in time, is not connected, or runs Latchkey 0.1. */
+  /** Null if the peer does not respond in time, or is not connected. */
   probe(peer: NodeId): Promise<Report | null> {
     if (this.peers.of(peer) === null) return Promise.resolve(null);
     const probeId = (this.lastId += 1);

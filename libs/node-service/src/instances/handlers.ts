@@ -5,8 +5,8 @@ import {
   type RequestOf,
   type ResultOf,
 } from '@latchkey/contracts';
-import { compareText, eachInSteps, schedulerOf, sortInSteps, type Steps } from '@latchkey/scheduler';
-import { BEHAVIOURS, leaseId, leaseNeed, type LeaseId, type StateReader } from '@latchkey/state-machine';
+import { compareText, eachInSteps, sortInSteps, type Steps } from '@latchkey/scheduler';
+import { leaseId, leaseNeed, type LeaseId, type StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import { anyIdentity, type Handlers } from '../requests/handler.js';
 import { instanceOf, storedInstance } from './wire-instance.js';
@@ -22,10 +22,7 @@ export const INSTANCE_HANDLERS = {
   },
   instanceList: {
     needs: anyIdentity,
-    read: async ({ reader, clock, requireUpgrade }, request, may) => {
-      await requireUpgrade('listing instances', BEHAVIOURS.fleet);
-      return schedulerOf(clock).run(listInstances(reader, request, may));
-    },
+    read: ({ reader }, request, may) => listInstances(reader, request, may),
   },
 } satisfies Handlers<typeof INSTANCE_OPERATIONS>;
 

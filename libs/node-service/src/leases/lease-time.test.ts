@@ -36,7 +36,6 @@ async function extendAt(ageMs: number, isRenewed: boolean = true) {
     clock,
     config: { proposer: { propose } },
     readBarrier: done,
-    requireUpgrade: done,
   } as unknown as HandlerParts;
   const command = { type: 'leaseRetime', leaseId: ID, ttlMs: NEW_TTL_MS, unchangedSince: null } as const;
   const response = !isRenewed

@@ -1,6 +1,6 @@
 // Changes and reads the time of a lease whose TTL can change.
 import type { RequestOf, ResultOf } from '@latchkey/contracts';
-import { BEHAVIOURS, leaseId } from '@latchkey/state-machine';
+import { leaseId } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { leaseNotFound } from '../requests/failures.js';
 import type { Call, HandlerParts, RunCall } from '../requests/handler.js';
@@ -21,14 +21,13 @@ const admitted = (clock: Clock): Promise<void> =>
 
 /** @throws WireError, ReplicaError */
 export async function retimeLease(
-  { reader, leases, clock, config: { proposer }, readBarrier, requireUpgrade }: HandlerParts,
+  { reader, leases, clock, config: { proposer }, readBarrier }: HandlerParts,
   request: RequestOf<'leaseRetime'>,
   { origin }: RunCall,
 ): Promise<ResultOf<'leaseRetime'>> {
   const { ttlMs = null, unchangedSince = null } = request;
   const id = leaseId(request.id);
   await admitted(clock);
-  await requireUpgrade("changing a lease's TTL", BEHAVIOURS.timedLocks);
   if (unchangedSince === null && ttlMs !== null) {
     await readBarrier();
     if (reader.instances.get(id) !== null && ttlMs < (reader.lease(id)?.ttlMs ?? 0))
@@ -49,13 +48,12 @@ export async function retimeLease(
 
 /** @throws WireError, ReplicaError */
 export async function holdInfo(
-  { reader, leases, clock, readBarrier, requireUpgrade }: HandlerParts,
+  { reader, leases, clock, readBarrier }: HandlerParts,
   request: RequestOf<'holdInfo'>,
   { guard }: Call,
 ): Promise<ResultOf<'holdInfo'>> {
   const id = leaseId(request.id);
   await admitted(clock);
-  await requireUpgrade('a timed lock', BEHAVIOURS.timedLocks);
   await readBarrier();
   await admitted(clock);
   throwIfDenied(guard.denial());

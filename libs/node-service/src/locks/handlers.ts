@@ -49,8 +49,7 @@ export const LOCK_HANDLERS = {
   },
   lockHistory: {
     needs: ({ name }) => [queueNeed('read', 'locks', bytesOfText(name))],
-    read: async ({ locks, leases, requireUpgrade }, { name }) => {
-      await requireUpgrade('lock history');
+    read: async ({ locks, leases }, { name }) => {
       const history = await locks.history(name);
       return withTimeLeft(leases, history, history.holds);
     },

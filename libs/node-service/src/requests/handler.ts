@@ -26,8 +26,6 @@ export type HandlerParts = {
   readonly clock: Clock;
   readonly standbys?: Standbys | undefined;
   readonly readBarrier: () => Promise<unknown>;
-  /** Resolves once the cluster has this version, by default 5. @throws WireError */
-  readonly requireUpgrade: (feature: string, version?: number) => Promise<void>;
   readonly status: () => StatusResult;
   /** @throws ReplicaError */
   readonly askLeader: (handler: HandlerName, question: Uint8Array) => Promise<Uint8Array>;

@@ -60,9 +60,9 @@ describe('the candidate of a roll-out', () => {
     expect(shown(fleet, 1)).toEqual(['app: ']);
   });
 
-  it.each([6, 7])('comes with its timeout from cluster version 7 on: %i', (version) => {
+  it('comes with its timeout', () => {
     const fleet = new StagedFleet().join(1);
-    fleet.run({ type: 'clusterUpdate', version, quotaBytes: 0 }, starting(CHANGE));
+    fleet.run(starting(CHANGE));
     const expected = {
       id: 1,
       namespace: 'app',
@@ -72,15 +72,14 @@ describe('the candidate of a roll-out', () => {
       readers: [0],
       changes: expect.any(Array),
     };
-    expect(assigned(fleet, 1)).toEqual([version === 6 ? expected : { ...expected, timeoutMs: 5_000 }]);
+    expect(assigned(fleet, 1)).toEqual([{ ...expected, timeoutMs: 5_000 }]);
   });
 });
 
 describe('the candidate of a plan in several namespaces', () => {
   /** An instance with one reader for each list of layers. */
-  function planned(version: string, ...stacks: string[][]): StagedFleet {
+  function planned(...stacks: string[][]): StagedFleet {
     const fleet = new StagedFleet().join(1);
-    const instance = { name: 'shop', host: 'host', pid: 1, version, labels: [] };
     const values = {
       'base/limits/max': '5',
       'base/db/host': '1',
@@ -92,22 +91,21 @@ describe('the candidate of a plan in several namespaces', () => {
     const readers = stacks.map((prefixes, id) =>
       reading(1, { prefixes, isLayered: true, path: id === 0 ? 'limits' : 'db' }, id),
     );
-    fleet.run({ type: 'instanceRegister', leaseId: lease(1), instance }, ...readers, plan);
+    fleet.run(...readers, plan);
     return fleet;
   }
 
-  it('is shown by layer, or folded into one for an SDK before 0.6', () => {
-    expect(shown(planned('0.6.0', [BASE, APP]), 1)).toEqual(['base: limits/max=5', 'app: limits/min=1']);
-    expect(shown(planned('0.5.0', [BASE, APP]), 1)).toEqual(['app: limits/max=5,limits/min=1']);
-    expect(shown(planned('0.6.0', [BASE], [APP]), 1)).toEqual(['base: limits/max=5', 'app: db/port=2']);
+  it('is shown by layer', () => {
+    expect(shown(planned([BASE, APP]), 1)).toEqual(['base: limits/max=5', 'app: limits/min=1']);
+    expect(shown(planned([BASE], [APP]), 1)).toEqual(['base: limits/max=5', 'app: db/port=2']);
   });
 
   it('stays in its layer if the instance reads no other that changes', () => {
-    expect(shown(planned('0.5.0', [BASE, 'config/late/']), 1)).toEqual(['base: limits/max=5']);
+    expect(shown(planned([BASE, 'config/late/']), 1)).toEqual(['base: limits/max=5']);
   });
 
   it('is not shown for readers that close while an earlier assignment is put together', () => {
-    const fleet = planned('0.6.0', [BASE, APP]);
+    const fleet = planned([BASE, APP]);
     fleet.do({
       ...starting({ 'app/limits/max': '1', 'base/limits/min': '1' }, [], { prefix: 'config/' }),
       type: 'syncPlan',
@@ -122,8 +120,8 @@ describe('the candidate of a plan in several namespaces', () => {
   it.each([`${BASE}limits/other`, `${BASE}limits`, `${APP}db/other`])(
     'is not shown to an instance that may not read %s',
     (forbidden) => {
-      const fleet = planned('0.5.0', [BASE, APP], [APP]);
-      expect([shown(fleet, 1).length, shown(fleet, 1, forbidden)]).toEqual([1, []]);
+      const fleet = planned([BASE, APP], [APP]);
+      expect([shown(fleet, 1).length, shown(fleet, 1, forbidden)]).toEqual([2, []]);
     },
   );
 });

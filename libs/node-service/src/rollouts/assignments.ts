@@ -1,7 +1,6 @@
 import type { ResultOf, RolloutAssignment } from '@latchkey/contracts';
 import { eachInSteps, mapInSteps, type Steps } from '@latchkey/scheduler';
 import {
-  BEHAVIOURS,
   key,
   layerCandidates,
   namesOf,
@@ -19,7 +18,6 @@ import type { Guard } from '../auth/principal.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { roleOf } from './rollout-watches.js';
 import { namespaceOfPrefix } from './wire-rollout.js';
-import { checksJointly, foldedCandidate, layersFor } from './folded-candidate.js';
 
 type Assigned = Required<Omit<RolloutAssignment, 'namespace' | 'changes' | 'otherLayers'>> & {
   readonly prefix: string;
@@ -34,17 +32,12 @@ export function* assignmentsOf(
 ): Steps<ResultOf<'rolloutAssignments'>> {
   const { revision } = reader;
   const assigned = [...reader.rollouts.running.values()].flatMap((running) => assignedBy(running, leaseId) ?? []);
-  const takesFindings = reader.clusterVersion >= BEHAVIOURS.plans;
   const assignments: RolloutAssignment[] = [];
-  for (const { prefix, candidate, timeoutMs, ...assignment } of assigned) {
+  for (const { prefix, candidate, ...assignment } of assigned) {
     const views = assignment.readers.flatMap((readerId) => reader.readers.get(leaseId, readerId) ?? []);
     const all = layerCandidates(prefix, candidate);
-    let layers = all.size === 1 ? [...all] : layersFor(all, views);
-    if (layers.length > 1 && !checksJointly(reader, leaseId)) {
-      const folded = yield* foldedCandidate(reader, all, views);
-      layers = [[folded.prefix, folded.candidate]];
-    }
-    // A folded candidate holds values of every layer.
+    const layers = all.size === 1 ? [...all] : layersFor(all, views);
+    // The end state depends on every layer.
     let isAllowed = all.size === 1 || views.every((view) => mayRead(view, may));
     const parts: Pick<RolloutAssignment, 'namespace' | 'changes'>[] = [];
     for (const [layer, values] of layers) {
@@ -64,13 +57,21 @@ export function* assignmentsOf(
     if (isAllowed && first !== undefined)
       assignments.push({
         ...assignment,
-        ...(takesFindings && { timeoutMs }),
         ...first,
         ...(otherLayers.length > 0 && { otherLayers }),
       });
   }
   return { revision, assignments };
 }
+
+/** The changed layers that matter to these live objects. */
+const layersFor = (
+  layers: ReadonlyMap<string, Candidate>,
+  views: readonly Reader[],
+): (readonly [string, Candidate])[] =>
+  [...layers].filter(([prefix, candidate]) =>
+    views.some((view) => view.prefixes.includes(prefix) && namesOf(candidate).touches(view)),
+  );
 
 const mayRead = (view: Reader, may: Guard['may']): boolean =>
   view.prefixes

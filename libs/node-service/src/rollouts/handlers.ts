@@ -1,7 +1,6 @@
-import type { OperationName, RequestOf, ResultOf, ROLLOUT_OPERATIONS } from '@latchkey/contracts';
-import { mapInSteps, schedulerOf, type Steps } from '@latchkey/scheduler';
+import type { RequestOf, ResultOf, ROLLOUT_OPERATIONS } from '@latchkey/contracts';
+import { mapInSteps, type Steps } from '@latchkey/scheduler';
 import {
-  BEHAVIOURS,
   leaseId,
   leaseNeed,
   prefixRange,
@@ -14,7 +13,7 @@ import type { Guard } from '../auth/principal.js';
 import { changeCommandOf, settingKey } from '../config/config-command.js';
 import { warningsOfRollout } from '../config/planner/review.js';
 import { isConditionalChange } from '../config/set-setting.js';
-import type { HandlerParts, Handlers, ReadHandler } from '../requests/handler.js';
+import type { HandlerParts, Handlers } from '../requests/handler.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { assignmentsOf } from './assignments.js';
 import { healthReport } from './attach-rollouts.js';
@@ -23,8 +22,6 @@ import { configStatus } from './reader-status.js';
 import { rolloutCommandOf } from './start-rollout.js';
 import { rolloutStatus, rolloutSummary } from './wire-rollout.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
-
-const FEATURE = 'reporting by instances';
 
 const ownsLease = ({ lease }: { readonly lease: string }): readonly Need[] => [leaseNeed(leaseId(lease))];
 const readsPrefix = (prefix: string): Need => ({ permission: 'read', range: prefixRange(prefix) });
@@ -62,7 +59,7 @@ export const ROLLOUT_HANDLERS = {
   },
   configStatus: {
     needs: readsNamespace,
-    read: upgraded<'configStatus'>(configStatus),
+    read: configStatus,
   },
   rolloutStart: {
     toCommand: (request) => rolloutCommandOf(changeCommandOf(request), request.rollout),
@@ -93,16 +90,16 @@ export const ROLLOUT_HANDLERS = {
   },
   rolloutStatus: {
     needs: readsNamespace,
-    read: upgraded<'rolloutStatus'>(statusOf),
+    read: statusOf,
   },
-  rolloutList: { needs: readsNamespace, read: upgraded<'rolloutList'>(list) },
+  rolloutList: { needs: readsNamespace, read: list },
   watchRollouts: { needs: ownsLease },
   rolloutAssignments: {
     needs: ownsLease,
-    read: upgraded<'rolloutAssignments'>(({ reader, rollCall }, { lease }, may) => {
+    read: ({ reader, rollCall }, { lease }, may) => {
       rollCall.responded(leaseId(lease));
       return assignmentsOf(reader, leaseId(lease), may);
-    }),
+    },
   },
   rolloutReport: {
     toCommand: ({ lease, id, verdict, reason = '', readers, isCut = false, ...found }) => {
@@ -121,27 +118,12 @@ export const ROLLOUT_HANDLERS = {
   },
   rolloutHealth: {
     needs: ownsLease,
-    respond: async ({ askLeader, requireUpgrade }, { id, lease }) => {
-      await requireUpgrade(FEATURE, BEHAVIOURS.fleet);
+    respond: async ({ askLeader }, { id, lease }) => {
       await askLeader('rollouts', healthReport(id, leaseId(lease)));
       return {};
     },
   },
 } satisfies Handlers<typeof ROLLOUT_OPERATIONS>;
-
-/**
- * Makes a read require cluster version 6. Before that no instance can report, and an empty list would pass for "all is
- * well".
- */
-function upgraded<Name extends OperationName>(
-  read: (parts: HandlerParts, request: RequestOf<Name>, may: Guard['may']) => Steps<ResultOf<Name>>,
-): ReadHandler<Name>['read'] {
-  return (parts, request, may) => {
-    const steps = read(parts, request, may);
-    if (parts.reader.clusterVersion >= BEHAVIOURS.fleet) return steps;
-    return parts.requireUpgrade(FEATURE, BEHAVIOURS.fleet).then(() => schedulerOf(parts.clock).run(steps));
-  };
-}
 
 function* statusOf(
   { reader, clock, config }: HandlerParts,

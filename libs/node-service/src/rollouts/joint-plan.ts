@@ -1,26 +1,18 @@
-import {
-  DEFAULT_ROLLOUT_TIMEOUT_MS,
-  MAX_CHANGE_KEYS,
-  type InstanceVerdict,
-  type JointAnswers,
-} from '@latchkey/contracts';
+import { DEFAULT_ROLLOUT_TIMEOUT_MS, type JointAnswers } from '@latchkey/contracts';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   layerCandidates,
   needsOfCommand,
-  type Candidate,
   type ConfigChangeCommand,
-  type LeaseId,
   type Reader,
-  type RunningRollout,
   type StateReader,
 } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { withoutRetry } from '../auth/principal.js';
 import type { ConfigParts } from '../config/config-parts.js';
 import type { RunCall } from '../requests/handler.js';
+import { wireError } from '../wire/wire-error.js';
 import { PLAN_MARGIN_MS, verdicts } from './ask-instances.js';
-import { checksJointly, foldedCandidate, layersFor } from './folded-candidate.js';
 import { startRollout } from './start-rollout.js';
 
 type Stack = { readonly readers: readonly Reader[] };
@@ -30,79 +22,43 @@ type Question = {
   readonly timeoutMs?: number;
 };
 
-const MAX_PLANS_AT_ONCE = 16;
+/** These SDKs would check the first changed layer, and accept the others unseen. */
+const ONE_LAYER_SDK = /^0\.[0-5]\./;
 
-/** Asks the instances about the end state of a change in several namespaces. An instance may have several verdicts. @throws WireError */
+/** Asks the instances about the end state of a change in several namespaces. @throws WireError */
 export async function askJointly(
   parts: ConfigParts,
   { change, stacks, timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS }: Question,
   { origin, guard }: RunCall,
 ): Promise<JointAnswers> {
-  const { reader } = parts;
+  if (stacks.length === 0) return { instances: [], inexact: [] };
   const scheduler = schedulerOf(parts.clock);
+  const command = {
+    ...change,
+    type: 'syncPlan',
+    stack: [],
+    plan: { stages: [], bakeMs: 0, timeoutMs, labels: [] },
+  } as const;
+  // The log would refuse it too, but could not name the permission.
+  throwIfDenied(guard.denial(needsOfCommand(command)));
   const layers = layerCandidates(change.prefix, new Map(change.writes.map(({ name, value }) => [name, value])));
-  const groups = (await scheduler.run(hasMixedSession(reader, layers, stacks)))
-    ? stacks.map(({ readers }) => readers[0]?.prefixes ?? [])
-    : stacks.slice(0, 1).map(() => []);
-  const ask = async (stack: readonly string[]): Promise<RunningRollout> => {
-    const writes = change.writes.filter(
-      ({ name }) => stack.length === 0 || stack.some((each) => (change.prefix + name).startsWith(each)),
-    );
-    const command = {
-      ...change,
-      type: 'syncPlan',
-      writes,
-      stack,
-      plan: { stages: [], bakeMs: 0, timeoutMs, labels: [] },
-    } as const;
-    // The log would refuse it too, but could not name the permission.
-    throwIfDenied(guard.denial(needsOfCommand(command)));
-    const start = async (): Promise<number> =>
-      (await startRollout(parts, command, withoutRetry(origin)))?.rolloutId ?? 0;
-    return parts.plans.run(start, timeoutMs + PLAN_MARGIN_MS);
-  };
-  const [instances, inexact] = [new Array<InstanceVerdict>(), new Set<string>()];
-  const atOnce = Math.min(MAX_PLANS_AT_ONCE, Math.floor(MAX_CHANGE_KEYS / change.writes.length));
-  // After a silent instance the outcome is known, and the caller would not wait for another.
-  for (let at = 0; at < groups.length && !instances.some(({ verdict }) => verdict === 'silent'); at += atOnce) {
-    // A wait holds little memory, and must not keep imports from running.
-    parts.running.count -= 1;
-    const plans = await Promise.all(groups.slice(at, at + atOnce).map(ask)).finally(() => (parts.running.count += 1));
-    throwIfDenied(guard.denial());
-    for (const plan of plans) {
-      instances.push(...(await scheduler.run(verdicts(parts, plan.rollout.prefix, plan, guard.may))));
-      for (const lease of await scheduler.run(inexactIn(reader, plan))) inexact.add(lease);
-    }
-  }
-  return { instances, inexact: [...inexact] };
+  if (layers.size > 1) await scheduler.run(refuseOneLayerSdks(parts.reader, stacks));
+  const start = async (): Promise<number> => (await startRollout(parts, command, withoutRetry(origin)))?.rolloutId ?? 0;
+  // A wait holds little memory, and must not keep imports from running.
+  parts.running.count -= 1;
+  const plan = await parts.plans.run(start, timeoutMs + PLAN_MARGIN_MS).finally(() => (parts.running.count += 1));
+  throwIfDenied(guard.denial());
+  return { instances: await scheduler.run(verdicts(parts, plan.rollout.prefix, plan, guard.may)), inexact: [] };
 }
 
-/** An older SDK lays one change over all of its live objects, so those with different layers need a plan each. */
-function* hasMixedSession(
-  reader: StateReader,
-  layers: ReadonlyMap<string, Candidate>,
-  stacks: readonly Stack[],
-): Steps<boolean> {
-  const stackOf = new Map<LeaseId, Stack>();
-  for (const stack of layers.size > 1 ? stacks : [])
-    for (const { leaseId } of stack.readers) {
-      if ((stackOf.get(leaseId) ?? stack) !== stack && !checksJointly(reader, leaseId)) return true;
-      stackOf.set(leaseId, stack);
+function* refuseOneLayerSdks({ instances }: StateReader, stacks: readonly Stack[]): Steps {
+  for (const { readers } of stacks)
+    for (const { leaseId } of readers) {
+      if (ONE_LAYER_SDK.test(instances.get(leaseId)?.version ?? ''))
+        throw wireError(
+          'UPGRADE_REQUIRED',
+          'an instance with an SDK before 0.6 cannot check a change of several namespaces; upgrade it to 1.0 or later',
+        );
       yield 1;
     }
-  return false;
-}
-
-function* inexactIn(
-  reader: StateReader,
-  { rollout, candidate, participants }: RunningRollout,
-): Steps<readonly LeaseId[]> {
-  const [layers, inexact] = [layerCandidates(rollout.prefix, candidate), new Array<LeaseId>()];
-  for (const [leaseId, { readerIds }] of participants) {
-    yield 4;
-    const views = readerIds.flatMap((readerId) => reader.readers.get(leaseId, readerId) ?? []);
-    if (checksJointly(reader, leaseId) || layersFor(layers, views).length <= 1) continue;
-    if (!(yield* foldedCandidate(reader, layers, views)).isExact) inexact.push(leaseId);
-  }
-  return inexact;
 }

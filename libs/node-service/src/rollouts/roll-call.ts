@@ -27,7 +27,7 @@ export class RollCall {
   /** The peers that wait for a session on this node to respond. */
   private readonly callers = new Map<LeaseId, Set<NodeId>>();
   private readonly acknowledgedAtMs = new Map<NodeId, number>();
-  /** Until when all connected peers have passed the calls on. A node before 0.6 does not, so silence proves nothing. */
+  /** Until when all connected peers have passed the calls on. After that, silence proves nothing. */
   private completeAtMs = -Infinity;
   private timer: Timer | null = null;
 

@@ -13,7 +13,6 @@ export function rolloutCommandOf(
   const { stages, labels = {}, timeoutMs = DEFAULT_ROLLOUT_TIMEOUT_MS, ifRunning = false } = plan;
   return {
     ...change,
-    // Without options, it needs only cluster version 6.
     ...(isPlan || isStrict || ifRunning
       ? { type: 'checkStart', isPlan, isStrict, ifRunning }
       : { type: 'rolloutStart' }),

@@ -20,7 +20,7 @@ export function whyKeyIsMissing(keys: readonly KeyCheck[] | undefined, needed: K
   return `${cause} "${needed.id}"`;
 }
 
-/** Describes each key that a peer encrypts with and this node lacks. Latchkey 0.2 announces no keys. */
+/** Describes each key that a peer encrypts with and this node lacks. */
 export function missingPeerKeys(peers: Pick<PeerVersions, 'own' | 'of'>, connected: readonly NodeId[]): string[] {
   return connected.flatMap((peer) => {
     const cause = whyKeyIsMissing(peers.own.keys, peers.of(peer)?.keys?.[0]);

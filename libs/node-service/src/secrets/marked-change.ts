@@ -15,7 +15,7 @@ export const isSecretSide = (value: Uint8Array | null): boolean => value !== nul
 export function markedChange(change: WireDifference, shown: Sides): WireDifference {
   if (shown.before === change.before && shown.after === change.after) return change;
   if (isSecretSide(change.before) || isSecretSide(change.after)) return { ...change, ...shown };
-  // An SDK before 0.6 does not know `storedPlain`, but it does know the marker.
+  // The SDK of 1.0 reports `secret: true` by the marker.
   const marked = (value: Uint8Array | null): Uint8Array | null => (value && MASK_JSON.equals(value) ? MARKER : value);
   return { key: change.key, before: marked(shown.before), after: marked(shown.after), storedPlain: true };
 }

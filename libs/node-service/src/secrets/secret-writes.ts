@@ -1,7 +1,6 @@
 import { MAX_CHANGE_BYTES, MAX_CHANGE_KEYS, storedSecretBytes } from '@latchkey/contracts';
 import { andThen, type Scheduler, type Steps } from '@latchkey/scheduler';
 import {
-  BEHAVIOURS,
   CONFIG_PREFIX,
   isChangeCommand,
   isSecretValue,
@@ -62,12 +61,11 @@ export class SecretWrites {
   private *prepareOne(command: Command, origin: CommandOrigin): Steps<Command | WireError> {
     if (this.isSyncWithoutSecrets(command)) return command;
     try {
-      const isUpgraded = this.reader.clusterVersion >= BEHAVIOURS.clusterVersion;
-      if (isUpgraded) yield* this.checkCiphertexts(command);
-      const kept = isUpgraded ? yield* this.withSecretsKept(command, origin) : command;
+      yield* this.checkCiphertexts(command);
+      const kept = yield* this.withSecretsKept(command, origin);
       if (kept !== command) checkSize(kept);
       const sealed = isChangeCommand(kept) ? yield* this.sealed(kept, origin) : kept;
-      const secret = isUpgraded ? overwrittenSecret(this.reader, sealed) : null;
+      const secret = overwrittenSecret(this.reader, sealed);
       return secret === null ? sealed : overwriteError(sealed, secret);
     } catch (error) {
       if (error instanceof WireError) return error;

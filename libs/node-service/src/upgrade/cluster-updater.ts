@@ -9,8 +9,9 @@ import {
 } from '@latchkey/state-machine';
 import type { PartLogger } from '../ports/loggers.js';
 import type { Standbys } from '../standby/standbys.js';
-import type { ClusterVersion } from './cluster-version.js';
+import { ANNOUNCEMENT_WAIT_MS, type ClusterVersion } from './cluster-version.js';
 import type { RestoreJump } from './restore-jump.js';
+import type { VersionFloor } from './version-floor.js';
 
 /**
  * How often the leader checks again. It covers what no announcement signals: a failed proposal, or the removal of a
@@ -19,9 +20,10 @@ import type { RestoreJump } from './restore-jump.js';
 const RETRY_MS = 250;
 
 export type ClusterUpdaterParts = {
-  readonly replica: Pick<Replica<unknown>, 'propose'>;
+  readonly replica: Pick<Replica<unknown>, 'propose' | 'status' | 'transferLeadership'>;
   readonly reader: Pick<StateReader, 'clusterVersion' | 'quotaBytes' | 'historyId'>;
-  readonly clusterVersion: Pick<ClusterVersion, 'reachable'>;
+  readonly clusterVersion: Pick<ClusterVersion, 'reachable' | 'buildOf'>;
+  readonly floor: Pick<VersionFloor, 'version' | 'isBelow' | 'holders'>;
   readonly standbys?: Pick<Standbys, 'refresh'> | undefined;
   readonly restoreJump: RestoreJump;
   readonly quotaBytes: number;
@@ -31,9 +33,13 @@ export type ClusterUpdaterParts = {
   readonly logger: PartLogger;
 };
 
-/** The leader's task: raises the cluster version to the newest that every member supports, and replicates this node's quota setting. */
+/**
+ * The leader's task: raises the cluster version to the floor at once, and from there to the newest that every member
+ * supports. It also replicates this node's quota setting.
+ */
 export class ClusterUpdater {
   private leads = false;
+  private leadsSinceMs = 0;
   private isProposing = false;
   private timer: Timer | null = null;
 
@@ -41,6 +47,7 @@ export class ClusterUpdater {
 
   start(): void {
     this.leads = true;
+    this.leadsSinceMs = this.parts.clock.nowMs();
     this.check();
   }
 
@@ -50,19 +57,34 @@ export class ClusterUpdater {
   }
 
   check(): void {
-    const { reader, quotaBytes, clock, clusterVersion, standbys, restoreJump } = this.parts;
+    const { reader, quotaBytes, clock, clusterVersion, standbys, floor, restoreJump } = this.parts;
     this.timer?.cancel();
     const isSet = reader.quotaBytes === quotaBytes && reader.historyId !== null;
     if (!this.leads || (isSet && reader.clusterVersion === CURRENT_BEHAVIOUR)) return;
     this.timer = clock.setTimer(RETRY_MS, () => this.check());
     if (this.isProposing) return;
-    if (restoreJump.isDue && restoreJump.isPossible) return void this.propose(BEHAVIOURS.jumps, restoreJump.target());
+    if (floor.isBelow && !this.mayRaiseToFloor()) return;
+    if (restoreJump.isDue) return void this.propose(BEHAVIOURS.jumps, restoreJump.target());
+    if (floor.isBelow) return void this.propose(floor.version);
     const version = clusterVersion.reachable();
-    if (version < BEHAVIOURS.clusterVersion) return;
-    if (restoreJump.isDue) restoreJump.warnOfVersion();
     const isRaise = version > reader.clusterVersion;
     if (isRaise && standbys !== undefined) void this.proposeIfAllFollow(version, standbys);
     else if (isRaise || !isSet) void this.propose(version);
+  }
+
+  /** A raise cannot be undone, so a connected member may forbid it. That member then leads, because it can serve. */
+  private mayRaiseToFloor(): boolean {
+    const { replica, floor, clusterVersion, clock } = this.parts;
+    const { connectedPeers, membership } = replica.status();
+    const holders = floor.holders();
+    const successor = holders.find((holder) => membership.voters.includes(holder));
+    if (successor !== undefined)
+      replica.transferLeadership(successor).catch((error: unknown) => {
+        // The next check tries again.
+        if (!(error instanceof ReplicaError)) throw error;
+      });
+    const haveAllAnnounced = connectedPeers.every((peer) => clusterVersion.buildOf(peer) !== null);
+    return holders.length === 0 && (haveAllAnnounced || clock.nowMs() - this.leadsSinceMs >= ANNOUNCEMENT_WAIT_MS);
   }
 
   /** An older process may have started since the last heartbeat. */

@@ -1,39 +1,25 @@
 import type { NodeId } from '@latchkey/raft';
 import type { Clock, Replica } from '@latchkey/replica';
-import {
-  BASE_CLUSTER_VERSION,
-  BEHAVIOURS,
-  CURRENT_BEHAVIOUR,
-  type Behaviour,
-  type StateReader,
-} from '@latchkey/state-machine';
+import { CURRENT_BEHAVIOUR, type Behaviour, type StateReader } from '@latchkey/state-machine';
 import { mayReturn } from '../health/process-health.js';
 import type { KnownProcess, Standbys } from '../standby/standbys.js';
 import { errorBodyOfReplica, WireError, wireError } from '../wire/wire-error.js';
 import type { BuildVersion, PeerVersions } from './peer-versions.js';
+import type { VersionFloor } from './version-floor.js';
 
-const HELD_BACK = 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
-const TOO_OLD = 'must be upgraded';
 const POLL_MS = 20;
 /** How long to wait for versions. Members of a new cluster have announced theirs by then. */
-const ANNOUNCEMENT_WAIT_MS = 1_000;
+export const ANNOUNCEMENT_WAIT_MS = 1_000;
 const RAISE_WAIT_MS = 5_000;
-/** The highest cluster version of each release that lacks a later one. */
-const NEWEST_VERSIONS = {
-  '0.2.': BEHAVIOURS.clusterVersion,
-  '0.3.': BEHAVIOURS.fleet,
-  '0.4.': BEHAVIOURS.plans,
-  '0.5.': BEHAVIOURS.plans,
-  '0.6.': BEHAVIOURS.sources,
-};
 
-export const isTooOld = (build: string, clusterVersion: number): boolean =>
-  Object.entries(NEWEST_VERSIONS).some(([release, newest]) => build.startsWith(release) && clusterVersion > newest);
+const whyBehind = ({ supportedClusterVersion = 0 }: Partial<BuildVersion>, requiredVersion: number): string =>
+  supportedClusterVersion < requiredVersion ? 'must be upgraded' : 'is held back by LATCHKEY_MAX_CLUSTER_VERSION';
 
 export type ClusterVersionParts = {
   readonly replica: Pick<Replica<unknown>, 'status' | 'readBarrier'>;
   readonly reader: Pick<StateReader, 'clusterVersion'>;
   readonly peers: Pick<PeerVersions, 'of' | 'own'>;
+  readonly floor: Pick<VersionFloor, 'version'>;
   readonly standbys?: Standbys | undefined;
   readonly clock: Clock;
 };
@@ -42,12 +28,13 @@ export type ClusterVersionParts = {
 export class ClusterVersion {
   constructor(private readonly parts: ClusterVersionParts) {}
 
-  /** The cluster version that this node has applied. */
+  /** The version under which this node proposes: the one that it has applied, or the floor, for which proposals wait. */
   get current(): Behaviour {
-    return this.parts.reader.clusterVersion;
+    const { reader, floor } = this.parts;
+    return reader.clusterVersion < floor.version ? floor.version : reader.clusterVersion;
   }
 
-  /** Null for a member that is not connected or runs Latchkey 0.1. */
+  /** Null for a member that is not connected, or has not announced its build yet. */
   buildOf(member: NodeId): BuildVersion | null {
     const { peers, replica } = this.parts;
     return member === replica.status().nodeId ? peers.own : peers.of(member);
@@ -55,18 +42,18 @@ export class ClusterVersion {
 
   /** The members, learners included, that keep the cluster from reaching `version`. */
   laggingMembers(version: number = CURRENT_BEHAVIOUR): NodeId[] {
-    if (this.current >= version) return [];
+    if (this.parts.reader.clusterVersion >= version) return [];
     // The node stands for its processes, whose host names must not reach `/readyz`.
     if (this.laggingProcesses(version).length > 0) return [this.parts.replica.status().nodeId];
     const { voters, votersOutgoing, learners } = this.parts.replica.status().membership;
     const members = [...new Set([...voters, ...votersOutgoing, ...learners])].sort();
-    return members.filter((member) => (this.buildOf(member)?.maxClusterVersion ?? BASE_CLUSTER_VERSION) < version);
+    return members.filter((member) => (this.buildOf(member)?.maxClusterVersion ?? 0) < version);
   }
 
   /** The newest version that no member holds back; at least the current one. */
   reachable(): number {
     let version: number = CURRENT_BEHAVIOUR;
-    while (this.laggingMembers(version).length > 0) version -= 1;
+    while (version > this.current && this.laggingMembers(version).length > 0) version -= 1;
     return version;
   }
 
@@ -102,10 +89,7 @@ export class ClusterVersion {
 
   private refusal(feature: string, requiredVersion: number, laggingMembers: readonly NodeId[]): WireError {
     const processes = this.laggingProcesses(requiredVersion);
-    const ofProcesses = processes.map(
-      ({ name, build }) =>
-        `process ${name} ${(build.supportedClusterVersion ?? 0) < requiredVersion ? TOO_OLD : HELD_BACK}`,
-    );
+    const ofProcesses = processes.map(({ name, build }) => `process ${name} ${whyBehind(build, requiredVersion)}`);
     const ofMembers = laggingMembers.map((member) => `${member} ${this.whyLagging(member, requiredVersion)}`);
     const reasons = (processes.length > 0 ? ofProcesses : ofMembers).join(', ');
     const named = processes.length > 0 && { laggingProcesses: processes.map(({ name }) => name) };
@@ -118,8 +102,6 @@ export class ClusterVersion {
 
   private whyLagging(member: NodeId, requiredVersion: number): string {
     const build = this.buildOf(member);
-    // An announcement gives the lower of the setting and of what the build supports.
-    if (build !== null && !isTooOld(build.version, requiredVersion)) return HELD_BACK;
-    return this.parts.replica.status().connectedPeers.includes(member) ? TOO_OLD : 'is not connected';
+    return build === null ? 'is not connected' : whyBehind(build, requiredVersion);
   }
 }

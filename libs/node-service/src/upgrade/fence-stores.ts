@@ -24,7 +24,8 @@ export function fenceStores(stores: Stores, onVersion: (version: number) => void
       // The database may have been replaced since the last load.
       marked = BASE_CLUSTER_VERSION;
       const durable = await logStore.load();
-      onVersion(versionOfEntries(durable.entries));
+      const version = versionOfEntries(durable.entries);
+      if (version > 0) onVersion(version);
       return durable;
     },
     persist: (batch) => {
@@ -39,8 +40,9 @@ export function fenceStores(stores: Stores, onVersion: (version: number) => void
   return { identity, verifier, logStore: fencedLog, checkpoints: fenceSnapshots(stores.checkpoints, mark) };
 }
 
+/** 0 if none is a command. */
 function versionOfEntries(entries: readonly LogEntry[]): number {
-  let version: number = BASE_CLUSTER_VERSION;
+  let version = 0;
   for (const entry of entries) {
     if (entry.type === 'command') version = Math.max(version, versionOfBatch(commandOfEnvelope(entry.data)));
   }

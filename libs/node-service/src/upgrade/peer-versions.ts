@@ -10,7 +10,9 @@ export type BuildVersion = {
   readonly version: string;
   /** The highest cluster version that the node supports and its settings allow. */
   readonly maxClusterVersion: number;
-  /** Its encryption keys, the active one first. Absent if it has none, and before Latchkey 0.3. */
+  /** The highest that the build supports, whatever its settings say. Latchkey 1.0 does not announce it. */
+  readonly supportedClusterVersion?: number;
+  /** Its encryption keys, the active one first. Absent if it has none. */
   readonly keys?: readonly KeyCheck[];
 };
 
@@ -18,8 +20,8 @@ export type BuildVersion = {
 type Notice = Readonly<Record<string, unknown>>;
 
 /**
- * Announcements travel as responses to a leader request with this id, which no request ever has. Latchkey 0.1 ignores such a
- * response, whereas a new message type would make it close the connection; and every transport can carry it.
+ * Announcements travel as responses to a leader request with this id, which no request ever has, so that every
+ * transport can carry them.
  */
 const ANNOUNCEMENT_ID = 0;
 /** A transport may drop messages, so a silent peer is asked again. */
@@ -43,7 +45,7 @@ export class PeerVersions implements PeerTransport {
     readonly own: BuildVersion,
   ) {}
 
-  /** Null for a peer that is not connected or has announced nothing, as Latchkey 0.1 never does. */
+  /** Null for a peer that is not connected or has announced nothing yet. */
   of(peer: NodeId): BuildVersion | null {
     return this.peers.get(peer) ?? null;
   }
@@ -56,7 +58,6 @@ export class PeerVersions implements PeerTransport {
         else handlers.onMessage(from, message);
       },
       onTransfer: (peer, kind) => handlers.onTransfer?.(peer, kind),
-      onSlowInflow: () => undefined,
       onPeerUp: (peer) => {
         this.peers.set(peer, null);
         this.ask(peer);
@@ -104,10 +105,15 @@ export class PeerVersions implements PeerTransport {
   private receive(from: NodeId, body: Uint8Array): void {
     const notice = parseNotice(body);
     if (notice === null || !this.peers.has(from)) return;
-    const { version, maxClusterVersion, keys, wantsReply } = notice;
+    const { version, maxClusterVersion, supportedClusterVersion, keys, wantsReply } = notice;
     if (typeof version !== 'string' || typeof maxClusterVersion !== 'number')
       return this.notices.tell({ from, notice });
-    this.peers.set(from, { version, maxClusterVersion, ...(Array.isArray(keys) && { keys }) });
+    this.peers.set(from, {
+      version,
+      maxClusterVersion,
+      ...(typeof supportedClusterVersion === 'number' && { supportedClusterVersion }),
+      ...(Array.isArray(keys) && { keys }),
+    });
     if (wantsReply === true) this.notify(from, { ...this.own, wantsReply: false });
     this.announced.tell(from);
   }

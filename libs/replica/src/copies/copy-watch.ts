@@ -33,8 +33,6 @@ export type FoundCopy = {
   readonly verdict: Verdict;
   /** Nothing tells the store from the original after a restart of its server. */
   readonly mayBeRestart: boolean;
-  /** The highest cluster version that all running processes can follow. */
-  readonly reachableVersion: number;
   readonly databaseNowMs: number;
   readonly declaredRevision: number | null;
 };
@@ -86,7 +84,6 @@ export class CopyWatch {
   private readonly rollCall = new RollCall();
   private readonly memory: StoreMemory;
   private compared = { place: '', server: '', atMs: 0 };
-  private reachableVersion = 0;
   /** Where this process has last found the store fit to serve. */
   private approved: Origin | null = null;
   private isAdmitted = false;
@@ -126,9 +123,6 @@ export class CopyWatch {
   saw(sighting: Sighting, view: RosterView): void {
     const { place, tables, origin } = sighting;
     if (place !== this.compared.place) throw hasChanged();
-    // A killed process stays listed, and must not cost the history. One that does return finds the store too new, and exits.
-    const followers = view.processes.filter(({ state, heartbeat }) => state !== 'stopping' && heartbeat !== null);
-    this.reachableVersion = Math.min(...followers.map(({ build }) => build.maxClusterVersion));
     this.memory.saw(sighting);
     if (origin === null) return this.rollCall.take(view, null, this.options.clock.nowMs());
     const owner = view.processes.find(({ id }) => id === view.owner);
@@ -162,7 +156,6 @@ export class CopyWatch {
         reason,
         verdict,
         mayBeRestart,
-        reachableVersion: this.reachableVersion,
         databaseNowMs: facts.nowMs,
         declaredRevision: declaredRevision(facts),
       });

@@ -184,7 +184,6 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
           input: { type: 'peerTransferring', peer, isOutgoing: kind === 'outgoing' },
         });
       },
-      onSlowInflow: () => undefined,
     });
     driver.parts.roster.open();
     driver.schedule();

@@ -55,8 +55,8 @@ export interface LogStore {
   /** Allows calls of `confirmClaim` to overlap, so that on a slow store a renewal need not wait for an earlier one. */
   readonly overlapsConfirmations?: boolean;
   /**
-   * Durably marks the store so that builds which do not support this cluster version refuse to load it. Idempotent. Only
-   * needed by a store that Latchkey 0.1 can open: later builds stop by themselves. @throws LogStoreError as `persist` does
+   * Durably marks the store so that builds which do not support this cluster version refuse to load it. Idempotent. Without
+   * it, such a build stops when it applies the raise. @throws LogStoreError as `persist` does
    */
   requireClusterVersion?(version: number): Promise<void>;
   /** Releases the store's resources. Idempotent. */

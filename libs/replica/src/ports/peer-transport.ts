@@ -93,8 +93,6 @@ export interface PeerTransportHandlers {
    * `bulk` at both ends, and keeps it from being repeated.
    */
   onTransfer?(peer: NodeId, kind: 'incoming' | 'outgoing' | 'bulk'): void;
-  /** Does nothing. It remains for transports that were written for 0.8. */
-  onSlowInflow?(forMs: number): void;
 }
 
 /**
@@ -119,8 +117,8 @@ export interface PeerTransport {
    */
   setPeers(peers: readonly PeerAddress[]): void;
   /**
-   * Disconnects, and refuses from now on, peers that do not support this cluster version. May be called before `start`. Only
-   * needed by a transport that Latchkey 0.1 can connect to: later builds stop by themselves.
+   * Disconnects, and refuses from now on, peers that do not support this cluster version. May be called before `start`. Without
+   * it, such a peer stops when it applies the raise.
    */
   requireClusterVersion?(version: number): void;
   /** Idempotent. */

@@ -49,7 +49,7 @@ export type ProcessEntry = {
   readonly hasReachedOwner?: boolean;
   /** It has claimed the store, other than by taking it back, and the previous owner's clients have not come to it yet. */
   readonly isOnTrial?: boolean;
-  /** This owner still serves, but is about to stop, so a standby should claim the store. Latchkey 0.7 waits for `stopping`. */
+  /** This owner still serves, but is about to stop, so a standby should claim the store. */
   readonly isLeaving?: boolean;
   /** The public keys of the standbys that reach this owner, but that it cannot reach. */
   readonly unreached?: readonly string[];

@@ -9,7 +9,7 @@ import type { LmdbStoreOptions, StoreFiles } from '../store-directory.js';
 
 /** Raise it with any change to the records that an older version would misread. */
 const STORE_FORMAT = 5;
-/** A store keeps this format until it holds entries of cluster version 6, so that Latchkey 0.2 can open it. */
+/** A store keeps this format until it holds entries of cluster version 6. */
 const FIRST_FORMAT = 1;
 const FORMAT_OF_CLUSTER_VERSION: Readonly<Record<number, number>> = {
   5: FIRST_FORMAT,

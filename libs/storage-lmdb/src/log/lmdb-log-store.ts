@@ -6,7 +6,7 @@ import type { StoreDirectory } from '../store-directory.js';
 import { entryRecord, readEntries } from './log-entries.js';
 import { headRecord, keptIndexOf, readHead } from './log-head.js';
 
-/** Appends to segments once the store has format 2. Until then entries go into LMDB, where Latchkey 0.2 can read them. */
+/** Appends to segments once the store has format 2. Until then, as in a new store, entries go into LMDB. */
 export class LmdbLogStore implements LogStore {
   private usesSegments = false;
 

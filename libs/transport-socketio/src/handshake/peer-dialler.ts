@@ -4,7 +4,7 @@ import type { DialEnd } from './dial-attempt.js';
 import { DialAttempt } from './dial-attempt.js';
 import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import type { HandshakeIdentity } from './peer-handshake.js';
-import { crossedAnswer, wrongDirectionAnswer } from './peer-handshake.js';
+import { crossedAnswer } from './peer-handshake.js';
 import { noTlsReason, withScheme, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
 import { RedialPace } from './redial-pace.js';
@@ -22,9 +22,6 @@ export type PeerDiallerOptions = {
 
 /** Unreachable for as many attempts, the peer is worth a warning; at start the others are just not up yet. */
 const quietAttempts = 10;
-
-/** Latchkey 0.3 and older log a warning for a dial from a lesser id, and dial that node themselves. */
-const olderPeerDelayMs = 60_000;
 
 /** Dials one peer on the main channel until it is connected. Each attempt resolves the peer's host name again. */
 export class PeerDialler {
@@ -113,10 +110,9 @@ export class PeerDialler {
     // The successor of a slow attempt is already scheduled.
     const isLatest = attempt === this.#attempt;
     if (isLatest) this.#attempt = null;
-    if (end.kind === 'refused' && (end.reason === crossedAnswer || end.reason.endsWith(wrongDirectionAnswer))) {
-      // Neither is a fault: the peer is there, and dials this node.
-      if (isLatest)
-        this.#redialAfter(end.reason === crossedAnswer ? this.#options.limits.redialDelayMinMs : olderPeerDelayMs);
+    if (end.kind === 'refused' && end.reason === crossedAnswer) {
+      // Not a fault: the peer is there, and dials this node.
+      if (isLatest) this.#redialAfter(this.#options.limits.redialDelayMinMs);
       return;
     }
     // Never after a certificate error, which would otherwise stay hidden until TLS is required.

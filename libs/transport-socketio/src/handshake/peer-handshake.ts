@@ -15,29 +15,16 @@ import type { PeerChannel } from '../links/peer-channel.js';
 
 /** The newest version. A connection uses the newest that both sides speak. */
 export const peerProtocolVersion = 11;
-/** That of Latchkey 0.6, which cannot apply entries of cluster version 9. */
-const protocolOfClusterVersion8 = 10;
-/** That of Latchkey 0.4 and 0.5, which cannot apply entries of cluster version 8. */
-const protocolOfClusterVersion7 = 9;
-/** That of Latchkey 0.3, which cannot apply entries of cluster version 7. */
-const protocolOfClusterVersion6 = 8;
-/** That of Latchkey 0.2, which cannot apply entries of cluster version 6. */
-const protocolOfClusterVersion5 = 7;
-/** That of Latchkey 0.1. Its frames are the same, but it cannot apply entries of cluster version 5. */
-export const oldestPeerProtocolVersion = 6;
+/** That of cluster version 9, below which no node serves. */
+export const oldestPeerProtocolVersion = 11;
 
 /** The oldest protocol version whose nodes support this cluster version. */
-export function protocolVersionFor(clusterVersion: number): number {
-  if (clusterVersion >= 9) return peerProtocolVersion;
-  if (clusterVersion === 8) return protocolOfClusterVersion8;
-  if (clusterVersion === 7) return protocolOfClusterVersion7;
-  if (clusterVersion === 6) return protocolOfClusterVersion6;
-  return clusterVersion === 5 ? protocolOfClusterVersion5 : oldestPeerProtocolVersion;
-}
+export const protocolVersionFor = (clusterVersion: number): number =>
+  clusterVersion > 9 ? peerProtocolVersion : oldestPeerProtocolVersion;
 
 /** Where peers meet on the peer listener. */
 export const peerPath = '/latchkey-peer';
-/** The query parameter by which a dialler says that it runs `watchPulse`. Latchkey 0.7 neither sends nor reads it. */
+/** The query parameter by which a dialler tells a listener of 1.0 that it runs `watchPulse`. */
 export const pulseParameter = 'pulse';
 
 /** Room for 128 bits, against guessing. */
@@ -59,7 +46,7 @@ export type HandshakeIdentity = {
 export type PeerHello = {
   /** The oldest version that the dialler accepts. */
   readonly version: number;
-  /** The newest. Latchkey 0.1 neither sends nor reads it; the welcome proves which version was chosen. */
+  /** The newest. The welcome proves which version was chosen. */
   readonly maxVersion?: number;
   readonly clusterId: string;
   readonly from: string;
@@ -67,7 +54,7 @@ export type PeerHello = {
   readonly channel: PeerChannel;
   readonly nonce: string;
   readonly proof: string;
-  /** During a rotation: the proof of the new secret. `proof`, which Latchkey 0.1 reads, is then that of the previous one. */
+  /** During a rotation: the proof of the new secret. `proof` is then that of the previous one. */
   readonly nextProof?: unknown;
 };
 
@@ -94,9 +81,6 @@ const constantAnswer = 'cluster id, node id or secret is not the one expected he
 
 /** The answer to a valid hello that loses against another connection of the same two nodes. */
 export const crossedAnswer = 'another connection between the two nodes takes precedence';
-
-/** How the answer of Latchkey 0.3 and older to a lesser node id ends. They accept only greater ids. */
-export const wrongDirectionAnswer = 'the greater node id dials';
 
 /** A session id that nobody can foresee. */
 export function createChallenge(): string {
@@ -153,7 +137,7 @@ export function checkHello(
   const version = Math.min(offered.max, peerProtocolVersion);
   // Before its other fields, which may be others in another version.
   if (version < Math.max(offered.min, identity.minVersion())) {
-    const description = `peer protocol version ${offered.min}, this node speaks ${peerProtocolVersion}: upgrade the older node to the cluster's version of Latchkey`;
+    const description = `peer protocol version ${offered.max < peerProtocolVersion ? offered.max : offered.min}, this node speaks ${peerProtocolVersion}: upgrade the older node to the cluster's version of Latchkey`;
     return refuse('version', description, description);
   }
   if (!isHello(hello)) return refuse('malformed', 'malformed hello', constantAnswer);

@@ -1,7 +1,7 @@
 import type { NodeId } from '@latchkey/raft';
 import { invariant } from '@latchkey/raft';
 import { acceptTls } from '@latchkey/tls';
-import type { IncomingMessage, Server as HttpServer } from 'node:http';
+import type { Server as HttpServer } from 'node:http';
 import { createServer } from 'node:http';
 import type { Socket as TcpSocket } from 'node:net';
 import type { Socket } from 'socket.io';
@@ -10,7 +10,7 @@ import type { PeerChannel } from '../links/peer-channel.js';
 import { maxFrameHeadBytes } from '../codec/peer-codec.js';
 import type { PeerConnection, PeerWire } from '../links/peer-connection.js';
 import type { HandshakeIdentity, HelloVerdict } from './peer-handshake.js';
-import { checkHello, createChallenge, crossedAnswer, peerPath, pulseParameter } from './peer-handshake.js';
+import { checkHello, createChallenge, crossedAnswer, peerPath } from './peer-handshake.js';
 import * as parser from '../socket/peer-packet-parser.js';
 import { refusalStatus, whyNotDialler, type PeerTls } from '../socket/peer-tls.js';
 import type { PeerTransportLimits } from '../peer-transport-limits.js';
@@ -53,7 +53,7 @@ type Admission = Extract<HelloVerdict, { accepted: true }>;
 export class PeerListener {
   readonly #options: PeerListenerOptions;
   readonly #http: HttpServer;
-  readonly #ios: readonly Server[];
+  readonly #io: Server;
   readonly #tcpSockets = new Set<TcpSocket>();
   readonly #admissions = new WeakMap<Socket, Admission>();
   readonly #openedAtMs = new WeakMap<Socket['conn'], number>();
@@ -63,16 +63,7 @@ export class PeerListener {
     this.#http = createHardenedServer(options.limits);
     if (options.tls !== null) this.#acceptTls(options.tls);
     this.#http.on('connection', (tcp: TcpSocket) => this.#track(tcp));
-    // Engine.IO announces one limit to all its clients, and a dialler of 0.7 has no other way to notice a dead link.
-    const { pingTimeoutMs } = options.limits;
-    const strict = this.#createIo(pingTimeoutMs);
-    const patient = this.#createIo(Math.max(pingTimeoutMs, ENGINE_PING_TIMEOUT_MS));
-    this.#ios = [strict, patient];
-    for (const event of ['request', 'upgrade'])
-      this.#http.on(event, (request: IncomingMessage, ...rest: unknown[]) => {
-        const watchesPulse = new URLSearchParams(request.url?.split('?')[1]).has(pulseParameter);
-        (watchesPulse ? patient : strict).httpServer.emit(event, request, ...rest);
-      });
+    this.#io = this.#createIo();
   }
 
   /** @throws PeerListenError */
@@ -97,17 +88,14 @@ export class PeerListener {
 
   /** Stops listening and ends every socket that is still there. */
   async close(): Promise<void> {
-    const closed = Promise.all([
-      ...this.#ios.map((io) => io.close()),
-      new Promise((resolve) => this.#http.close(resolve)),
-    ]);
+    const closed = this.#io.close();
     for (const tcp of this.#tcpSockets) tcp.destroy();
     await closed;
   }
 
-  #createIo(pingTimeoutMs: number): Server {
+  #createIo(): Server {
     const { limits, warn } = this.#options;
-    const io = createPeerIo({ ...limits, pingTimeoutMs });
+    const io = createPeerIo(this.#http, limits);
     io.engine.on('connection', (conn: Socket['conn']) => this.#openedAtMs.set(conn, performance.now()));
     io.use((socket, next) => this.#admit(socket, next));
     io.on('connection', (socket) => this.#onConnection(socket));
@@ -189,21 +177,22 @@ function checkCertificate(socket: Socket, verdict: HelloVerdict): HelloVerdict {
   return { accepted: false, refusal: { reason: 'certificate', description, answer: description } };
 }
 
-/** Slow and surplus connections end early. */
+/** Slow and surplus connections end early. All that is not for Socket.IO gets 404. */
 function createHardenedServer(limits: PeerTransportLimits): HttpServer {
-  const server = createServer({
-    headersTimeout: limits.handshakeTimeoutMs,
-    requestTimeout: limits.handshakeTimeoutMs,
-    connectionsCheckingInterval: limits.handshakeTimeoutMs,
-    keepAliveTimeout: 1,
-  });
+  const server = createServer(
+    {
+      headersTimeout: limits.handshakeTimeoutMs,
+      requestTimeout: limits.handshakeTimeoutMs,
+      connectionsCheckingInterval: limits.handshakeTimeoutMs,
+      keepAliveTimeout: 1,
+    },
+    (_request, response) => void response.writeHead(404, { connection: 'close' }).end(),
+  );
   server.maxConnections = limits.maxConnections;
   return server;
 }
 
-/** Its HTTP server does not listen, and responds with 404 to all that is not for Socket.IO. */
-function createPeerIo(limits: PeerTransportLimits): Server {
-  const http = createServer((_request, response) => void response.writeHead(404, { connection: 'close' }).end());
+function createPeerIo(http: HttpServer, limits: PeerTransportLimits): Server {
   const server = new Server(http, {
     path: peerPath,
     parser,
@@ -216,7 +205,7 @@ function createPeerIo(limits: PeerTransportLimits): Server {
     maxHttpBufferSize: Math.max(limits.maxMessageBytes, limits.maxBulkMessageBytes) + maxFrameHeadBytes,
     connectTimeout: limits.handshakeTimeoutMs,
     pingInterval: limits.pingIntervalMs,
-    pingTimeout: limits.pingTimeoutMs,
+    pingTimeout: Math.max(limits.pingTimeoutMs, ENGINE_PING_TIMEOUT_MS),
   });
   server.engine.generateId = createChallenge;
   server.engine.use(

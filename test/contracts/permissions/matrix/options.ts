@@ -87,7 +87,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     blockersOf: plain(lease),
     permits: [ofCaller(2, { mode: 'semaphore' })],
     adopt: [{ value: true, beside: { dryRun: undefined }, needs: also('write config') }],
-    ifSyncRevision: plain(0),
+    ifSyncRevision: [{ value: 0, beside: { step: { run: 'a', index: 0 } } }],
     step: plain({ run: 'a', index: 0 }),
     'onlyKeys overwrite folder': plain(['x']),
     schema: plain(Buffer.from('true')),

@@ -192,17 +192,6 @@ describe('the files of a server', { tags: ['postgres'] }, () => {
     expect(await next.historyId()).toBe(historyId);
   });
 
-  it('raise their tokens but compact their history while the cluster version is held at 8', async () => {
-    const variables = { LATCHKEY_MAX_CLUSTER_VERSION: '8' };
-    const { primary, url, active, kept } = await production({ isPair: false, variables });
-    await active.stop();
-    await primary.restart();
-    const next = await serve(url, variables);
-    await expectRaisedTokens(next, kept, kept);
-    await expect(next.call('GET', `/v1/kv/a?revision=${kept.token}`)).rejects.toThrow('COMPACTED');
-    expect(await queryOnce(url, 'SELECT format FROM latchkey.store')).toEqual([{ format: 14 }]);
-  });
-
   it('issue no token twice, however often one copy of them is started', async () => {
     const { url, active, kept, snapshot } = await production({ isPair: false });
     const rollBacks = [await snapshot(), await snapshot()];

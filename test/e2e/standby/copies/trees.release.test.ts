@@ -66,7 +66,6 @@ describe('a tree of copies, each opened by a process that has seen no other', { 
       const moves = [...Object.values(MOVES), ...Object.values(MOVES)];
       const variables = {
         LATCHKEY_SNAPSHOT_ENTRIES: '10',
-        ...(seed % 2 === 0 && { LATCHKEY_MAX_CLUSTER_VERSION: '7' }),
       };
       const moments: Moment[] = [];
       let database = await createManagedDatabase();

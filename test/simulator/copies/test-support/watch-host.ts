@@ -21,7 +21,6 @@ export class WatchHost {
   writer: LogWriter;
   /** What an earlier process has noted on this machine. */
   note: ConfirmedPosition | null = null;
-  maxClusterVersion: number = CURRENT_BEHAVIOUR;
   private readonly logger = {
     warn: (message: string, details?: unknown): void => {
       this.warnings.push(message);
@@ -46,10 +45,14 @@ export class WatchHost {
   }
 
   async beat(state: ProcessState = this.database.owner === this.name ? 'active' : 'standby'): Promise<void> {
-    const { name, database, watch, maxClusterVersion } = this;
+    const { name, database, watch } = this;
     if (!database.sessions.has(name)) await watch.testify(database);
     database.sessions.add(name);
-    const self = { name, contact: { addresses: [], publicKey: name }, build: { version: '0', maxClusterVersion } };
+    const self = {
+      name,
+      contact: { addresses: [], publicKey: name },
+      build: { version: '0', maxClusterVersion: CURRENT_BEHAVIOUR },
+    };
     database.entries.set(name, { ...self, id: name, state, reachesActive: true, report: watch.report });
     watch.saw(database.sighting, database.view);
   }
@@ -64,8 +67,8 @@ export class WatchHost {
   }
 
   async prepare(overrides: Partial<StoreRepairs> = {}): Promise<FoundCopy | null> {
-    const { logger, clock, maxClusterVersion } = this;
-    const settings = { nodeId: NODE_ID, maxClusterVersion };
+    const { logger, clock } = this;
+    const settings = { nodeId: NODE_ID };
     const repairs = storeRepairs({ settings, logger, clock, openStores: async () => this.database.stores() });
     let found: FoundCopy | null = null;
     await this.watch.prepare(this.name, { ...repairs, renew: (copy) => repairs.renew((found = copy)), ...overrides });
@@ -78,7 +81,7 @@ export class WatchHost {
     writer.logEnd = this.writer.logEnd;
     await this.watch.admit(this.database, this.name, writer, checks);
     this.watch.assertAdmitted();
-    this.writer = writer.start(this.maxClusterVersion);
+    this.writer = writer.start();
     await this.beat();
   }
 }

@@ -11,7 +11,7 @@ export type Jump = {
 
 /**
  * Appends a jump of the revision to the log of a sole voter, in a term of its own. The next node commits it before any
- * other write. All processes must be able to follow `BEHAVIOURS.jumps`.
+ * other write. An older store is raised to `BEHAVIOURS.jumps` first.
  * @returns the log's last index
  */
 export async function appendJump(

@@ -11,7 +11,6 @@ import {
 } from '@latchkey/replica';
 import {
   AttachedKeys,
-  BEHAVIOURS,
   decodeMeta,
   metaRow,
   NewClusterRows,
@@ -28,25 +27,23 @@ export type Renewal = {
   readonly nodeId: NodeId;
   readonly clock: Pick<Clock, 'wallTimeMs'>;
   readonly verdict: Verdict;
-  /** The highest cluster version that all running processes can follow. */
-  readonly reachableVersion: number;
   /** Chooses the new revision, given the highest that the store has issued. */
   readonly revisionAbove: (issued: number) => number;
 };
 
-export type Renewed = { readonly revision: number; readonly lastIndex: number; readonly keptHistory: boolean };
+export type Renewed = { readonly revision: number; readonly lastIndex: number };
 
 type Pages = AsyncIterable<readonly StateRow[]>;
 type Scanned = { readonly meta: StateMeta; readonly attached: AttachedKeys; readonly lastWritten: number };
 
 /**
- * Raises the store's revision in one step. If that is all, and the cluster version allows it, an entry in the log does it.
+ * Raises the store's revision in one step. If that is all, an entry in the log does it.
  * Otherwise this does in place what a backup and its restore would do, but keeps timed holds, and installs a snapshot.
  * @throws LogStoreError, CorruptStateRows
  */
 export async function renewStore(
   { logStore, checkpoints }: Stores,
-  { nodeId, clock, verdict, reachableVersion, revisionAbove }: Renewal,
+  { nodeId, clock, verdict, revisionAbove }: Renewal,
 ): Promise<Renewed> {
   const durable = await logStore.load();
   const replayed = await replayStore({ durable, checkpointPages: () => pagesOf(checkpoints) });
@@ -58,11 +55,10 @@ export async function renewStore(
     throw new LogStoreError('foreign', `the database is a copy from a cluster that also has ${others.join(', ')}`);
   // The first entry of a log is for a node to write.
   const hasBegun = (durable.entries.at(-1) ?? durable.base).index > 0;
-  const canJump = hasBegun && Math.max(cluster.clusterVersion, reachableVersion) >= BEHAVIOURS.jumps;
-  if (canJump && !verdict.endsLeases) {
+  if (hasBegun && !verdict.endsLeases) {
     const to = revision(revisionAbove(replayed.revision));
     const lastIndex = await appendJump(logStore, durable, { nodeId, cluster, to, wallTimeMs: clock.wallTimeMs() });
-    return { revision: to, lastIndex, keptHistory: true };
+    return { revision: to, lastIndex };
   }
   const { meta, attached, lastWritten } = await scan(pages());
   const first = revision(revisionAbove(Math.max(lastWritten, highestIssued(meta, durable))));
@@ -83,7 +79,7 @@ export async function renewStore(
   trial.finish(position);
   const hardState = { currentTerm: position.term, votedFor: nodeId };
   await checkpoints.installSnapshot({ staging, hardState, keepsTail: false });
-  return { revision: first, lastIndex: position.index, keptHistory: false };
+  return { revision: first, lastIndex: position.index };
 }
 
 /** Until a node runs on it, a restored backup has issued nothing of its step. Before 0.8, that could pass the clock. */

@@ -5,7 +5,7 @@ import { firstRevision, revisionAfterRestart } from './first-revision.js';
 import { renewStore, type Renewed } from './renew-store.js';
 
 export type RepairParts = {
-  readonly settings: Pick<NodeSettings, 'nodeId' | 'maxClusterVersion'>;
+  readonly settings: Pick<NodeSettings, 'nodeId'>;
   readonly logger: Pick<PartLogger, 'warn'>;
   readonly clock: Pick<Clock, 'wallTimeMs'>;
   /** Stores that load a copy too. */
@@ -20,17 +20,15 @@ export function storeRepairs(parts: RepairParts): StoreRepairs {
 async function renew(parts: RepairParts, copy: FoundCopy): Promise<Renewed> {
   const { settings, logger, clock } = parts;
   const { reason, verdict, mayBeRestart } = copy;
-  // The roster leaves out a process that has begun to stop, and that may be this one.
-  const reachableVersion = Math.min(copy.reachableVersion, settings.maxClusterVersion ?? Infinity);
   const bounds = { ...copy, processNowMs: clock.wallTimeMs() };
   const warn = (problem: string): void =>
     logger.warn('cannot raise the tokens by the clock, so they could repeat if the database is a copy', { problem });
   const revisionAbove = (issued: number): number =>
     mayBeRestart ? revisionAfterRestart({ ...bounds, issued }, warn) : firstRevision({ ...bounds, issued });
-  const renewal = { nodeId: settings.nodeId, verdict, reachableVersion, revisionAbove, clock };
+  const renewal = { nodeId: settings.nodeId, verdict, revisionAbove, clock };
   const renewed = await withStores(parts, (stores) => renewStore(stores, renewal));
   const finding = mayBeRestart ? 'the database may be a copy' : 'the database is a copy';
-  logger.warn(`${finding}: ${outcomeOf(verdict, renewed)}`, { reason, revision: renewed.revision });
+  logger.warn(`${finding}: ${outcomeOf(verdict)}`, { reason, revision: renewed.revision });
   return renewed;
 }
 
@@ -49,9 +47,8 @@ async function withStores<Result>(parts: RepairParts, work: (stores: Stores) => 
   }
 }
 
-function outcomeOf({ endsLeases, renamesHistory }: Verdict, { keptHistory }: Renewed): string {
+function outcomeOf({ endsLeases, renamesHistory }: Verdict): string {
   if (renamesHistory) return 'started a new history without leases, except timed holds';
   if (endsLeases) return 'raised the revision and ended the leases, except timed holds';
-  const raised = 'raised the revision and kept the leases';
-  return keptHistory ? raised : `${raised}, but compacted the history, which takes cluster version 9 to keep`;
+  return 'raised the revision and kept the leases';
 }

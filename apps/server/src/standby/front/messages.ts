@@ -8,7 +8,7 @@ const MAX_LINE_CHARACTERS = 16 * 1024;
 export type Greeting = { readonly listensBeyondLoopback: boolean; readonly client?: ForwardedClient | undefined };
 
 export type Report = {
-  /** Which requests the process takes. Latchkey 0.6 treats `renewals` as `none`. */
+  /** Which requests the process takes. */
   readonly takes: 'all' | 'renewals' | 'diagnostics' | 'none';
   /** Why its standbys are not ready. Null if it is ready or loading. */
   readonly problem: string | null;

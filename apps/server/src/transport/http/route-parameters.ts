@@ -10,12 +10,6 @@ const kindsByHandler = new WeakMap<object, ReadonlySet<ParameterKind>>();
 /** The body, validated against the parameter's DTO class. `pipes` run first. */
 export const JsonBody = (...pipes: PipeTransform[]): ParameterDecorator => recorded('body', Body(...pipes, DtoPipe));
 
-/** Clients of 0.1 could renew with any body that has no fields, such as `[]`. */
-export const EMPTY_AS_OBJECT: PipeTransform = {
-  transform: (body: unknown): unknown =>
-    (typeof body === 'string' || Array.isArray(body) ? body : Object.keys(body ?? {})).length === 0 ? {} : body,
-};
-
 /** The query, validated against the parameter's DTO class. */
 export const QueryFields = (): ParameterDecorator => recorded('query', Query(DtoPipe));
 

@@ -1,14 +1,9 @@
 // The base of a setting is what a sync last wrote or adopted. This reads the bases from the cluster's record of syncs.
 import type { Steps } from '@latchkey/scheduler';
 import {
-  BEHAVIOURS,
   key as toKey,
   NO_HEAD,
-  pendingInComment,
-  recordInComments,
   type Claim,
-  type PendingClaims,
-  type Rollout,
   type StateReader,
   type SyncHead,
   type SyncRecord,
@@ -31,21 +26,11 @@ export type Bases = {
   readonly ended: readonly string[];
 };
 
-export const hasRecords = ({ clusterVersion }: Pick<StateReader, 'clusterVersion'>): boolean =>
-  clusterVersion >= BEHAVIOURS.sources;
-
-/** Null unless a sync has started this running roll-out. */
-export const syncOf = (reader: StateReader, { sync, comment, isPlan }: Rollout): PendingClaims | null =>
-  hasRecords(reader) || isPlan ? sync : pendingInComment(comment);
-
-export function* recordOf(reader: StateReader, namespace: string): Steps<SyncRecord> {
-  const prefix = settingKey(namespace);
-  if (!hasRecords(reader)) return yield* recordInComments(reader.configHistory, prefix);
-  return reader.syncRecords.get(prefix) ?? { head: NO_HEAD, claims: new Map() };
-}
+export const recordOf = (reader: StateReader, namespace: string): SyncRecord =>
+  reader.syncRecords.get(settingKey(namespace)) ?? { head: NO_HEAD, claims: new Map() };
 
 export function* basesOf(reader: StateReader, namespace: string): Steps<Bases> {
-  const { head, claims } = yield* recordOf(reader, namespace);
+  const { head, claims } = recordOf(reader, namespace);
   const [byKey, doubtful, ended] = [new Map<string, readonly Base[]>(), new Set<string>(), new Array<string>()];
   const [prefix, droppedAt] = [settingKey(namespace), new Map(head.dropped)];
   for (const [name, list] of claims) {

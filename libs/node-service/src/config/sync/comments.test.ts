@@ -1,12 +1,11 @@
 import { expect, it } from 'vitest';
 import { isSyncComment } from '@latchkey/state-machine';
-import { adoptionComment, syncComment } from './comments.js';
+import { syncComment } from './comments.js';
 
-it.each([
-  syncComment('orders.yaml'),
-  syncComment('a [b].flagd.JSON', 'two\nlines'),
-  adoptionComment('orders.env', ['a']),
-])('recognises the comment of a sync: %j', (comment) => expect(isSyncComment(comment)).toBe(true));
+it.each([syncComment('orders.yaml'), syncComment('a [b].flagd.JSON', 'two\nlines')])(
+  'recognises the comment of a sync: %j',
+  (comment) => expect(isSyncComment(comment)).toBe(true),
+);
 
 it.each(['[sync 4f2a1c] deploy', '[sync v1.2]', '[sync with staging'])(
   "leaves a person's comment alone: %j",

@@ -1,7 +1,7 @@
-// The comment on a sync's versions. From cluster version 8 on it is only for people; before, it is the record itself.
+// The comment on a sync's versions. It is only for people.
 import { createHash } from 'node:crypto';
 import { MAX_COMMENT_BYTES } from '@latchkey/contracts';
-import { DROPPED_HASH_CHARACTERS, DROPPED_MARK, SYNC_MARK } from '@latchkey/state-machine';
+import { DROPPED_HASH_CHARACTERS, SYNC_MARK } from '@latchkey/state-machine';
 
 /** The end of the text makes room for the mark. */
 export function syncComment(fileName: string, text: string = ''): string {
@@ -9,11 +9,6 @@ export function syncComment(fileName: string, text: string = ''): string {
   return new TextDecoder().decode(bytes.subarray(0, MAX_COMMENT_BYTES), { stream: true });
 }
 
-export const adoptionComment = (fileName: string, droppedKeys: readonly string[]): string =>
-  syncComment(
-    fileName,
-    droppedKeys.length === 0 ? 'adopted' : [DROPPED_MARK, ...droppedKeys.map(droppedHash)].join(' '),
-  );
-
+/** How the comments of cluster version 7 name a dropped key, which migrated records keep. */
 export const droppedHash = (key: string): string =>
   createHash('sha256').update(key).digest('base64url').slice(0, DROPPED_HASH_CHARACTERS);

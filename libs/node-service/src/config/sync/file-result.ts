@@ -20,13 +20,11 @@ import type { ConfigParts } from '../config-parts.js';
 import { notesOf, schemasOf } from '../import-export.js';
 import { authorOf } from '../planner/replaced-values.js';
 import { warningAbout } from '../planner/warning-text.js';
-import { hasRecords } from './bases.js';
 import { viewerOf, type Compared } from './compare-file.js';
 import { isKind } from './forms.js';
 import { isSecret } from './json-values.js';
 import { oldNamespaceNotes } from './old-namespace.js';
 import { otherSourceNotes } from './other-sources.js';
-import { adoptionsOf } from './stepwise/adopt-by-comment.js';
 import { runningRollout } from './stepwise/running-rollout.js';
 import { adoptedKind, formOf } from './sync-command.js';
 import { vanishedFiles } from './vanished-files.js';
@@ -42,7 +40,7 @@ export async function fileResult(
   call: RunCall,
 ): Promise<Result> {
   const { request, secrets, parsed, bases } = compared;
-  const { namespace, folder } = request;
+  const { folder } = request;
   const scheduler = schedulerOf(parts.clock);
   const { changes, notes } = await scheduler.run(
     secrets.maskedChanges(result.changes, 'take it out of the file, and use "config set --secret"'),
@@ -55,20 +53,15 @@ export async function fileResult(
   return {
     ...result,
     changes,
-    ...warned(
-      [],
-      [...all.flat(), ...ownerNotes(compared, isOther), ...(hasRecords(parts.reader) ? baseNotes(compared) : [])],
-    ),
+    ...warned([], [...all.flat(), ...ownerNotes(compared, isOther), ...baseNotes(compared)]),
     vanished: folder ? await scheduler.run(vanishedFiles(parts.reader, { ...search, folder }, call.guard.may)) : [],
     edits: await scheduler.run(describedEdits(parts, compared)),
     keyCount: parsed.imported.settingCount,
-    adoptionCount: hasRecords(parts.reader)
-      ? new Set([
-          ...compared.adopted,
-          ...compared.inherited,
-          ...compared.edits.flatMap(({ key, state }) => (state === 'dropped' ? key : [])),
-        ]).size
-      : adoptionsOf(parts, namespace, compared).reduce((sum, { keys }) => sum + keys.length, 0),
+    adoptionCount: new Set([
+      ...compared.adopted,
+      ...compared.inherited,
+      ...compared.edits.flatMap(({ key, state }) => (state === 'dropped' ? key : [])),
+    ]).size,
     syncRevision: bases.head.revision,
     running: await scheduler.run(runningRollout(parts.reader, compared, isOther)),
   };

@@ -1,5 +1,5 @@
 import { MAX_CHANGE_BYTES, type Grant } from '@latchkey/contracts';
-import { BEHAVIOURS, key, type Command } from '@latchkey/state-machine';
+import { key, type Command } from '@latchkey/state-machine';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lease, revoke } from '../../../../state-machine/src/test-support/commands.js';
 import { NO_LEADER } from '../../lessor/test-support/local-log.js';
@@ -41,15 +41,12 @@ describe('the plan of a folder', () => {
     expect(site.reader.revision).toBe(revision);
   });
 
-  it.each([
-    [BEHAVIOURS.plans, { hasRecords: false, isAtomic: false, recordsSteps: false, answers: null }],
-    [BEHAVIOURS.sources, { hasRecords: true, isAtomic: true, recordsSteps: false }],
-    [BEHAVIOURS.syncSteps, { hasRecords: true, isAtomic: true, recordsSteps: true }],
-  ])('says what cluster version %i can store', async (maxClusterVersion, expected) => {
-    const site = await new Site().start({ maxClusterVersion });
+  it('has the markers by which the CLI of 1.0 knows a current node', async () => {
+    const site = await new Site().start();
     await site.edit('app/user', 1);
-    const files = [{ isRecorded: true }, { isRecorded: !expected.hasRecords }];
-    expect(await site.plan(OLD, { check: true })).toMatchObject({ ...expected, files });
+    const files = [{ isRecorded: true }, { isRecorded: false }];
+    const markers = { hasRecords: true, isAtomic: true, recordsSteps: true, answers: { inexact: [] } };
+    expect(await site.plan(OLD, { check: true })).toMatchObject({ ...markers, files });
   });
 
   it('asks the instances only on request, and only if no file has an error', async () => {
@@ -133,7 +130,7 @@ describe('a sync of a folder', () => {
   });
 
   it('records a namespace whose history was purged before the cluster kept records', async () => {
-    const site = await new Site().start({ maxClusterVersion: BEHAVIOURS.plans });
+    const site = await new Site().start({ minClusterVersion: 7, maxClusterVersion: 7 });
     await site.edit('app/user', 1);
     await site.call({ op: 'configPurge', namespace: 'app' });
     await site.start();

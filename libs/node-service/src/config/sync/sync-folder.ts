@@ -7,7 +7,7 @@ import {
   type WireDifference,
 } from '@latchkey/contracts';
 import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
-import { BEHAVIOURS, needsOfCommand, prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { needsOfCommand, prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { throwIfDenied } from '../../auth/denials.js';
 import type { RunCall } from '../../requests/handler.js';
 import { askJointly } from '../../rollouts/joint-plan.js';
@@ -20,7 +20,6 @@ import { schemasOf } from '../import-export.js';
 import { commandOf } from '../planner/planned-change.js';
 import { firstOf } from '../planner/warning-text.js';
 import { hiddenBySync, stacksOf, type Scene, type Stack } from './across-layers.js';
-import { hasRecords } from './bases.js';
 import { compareFile, hasConflict, type Compared } from './compare-file.js';
 import { fileResult } from './file-result.js';
 import { isSecret } from './json-values.js';
@@ -65,7 +64,7 @@ export async function planFolder(parts: ConfigParts, request: PlanRequest, call:
   const files = outcomes.flatMap(({ planned }) => planned ?? []);
   const { hidden, basis, stacks, scene, all } = await surveyOf(parts, files, call);
   const overrides = await schedulerOf(parts.clock).run(layerOverrides(scene, all));
-  const isAtomic = hasRecords(parts.reader) && fitsOneCommand(valuesOf(files));
+  const isAtomic = fitsOneCommand(valuesOf(files));
   const asks = check === true && isAtomic && files.length === given.length;
   if (asks) lastPlanOf(parts).keep(call.sink, { request, schemaRevision, files });
   const answers = asks
@@ -76,8 +75,8 @@ export async function planFolder(parts: ConfigParts, request: PlanRequest, call:
     hidden,
     overrides,
     basis,
-    hasRecords: hasRecords(parts.reader),
-    recordsSteps: parts.reader.clusterVersion >= BEHAVIOURS.syncSteps,
+    hasRecords: true,
+    recordsSteps: true,
     isAtomic,
     answers,
   };
@@ -182,9 +181,7 @@ async function plannedFile(parts: ConfigParts, compared: Compared, call: RunCall
   const scheduler = schedulerOf(parts.clock);
   const marks = await scheduler.run(marksOf(compared));
   // An unchanged file needs no right to write merely to bring its record up to date.
-  const mayRecord =
-    hasRecords(parts.reader) &&
-    (mayWrite({ compared }, call) || compared.adopted.length + compared.inherited.length > 0);
+  const mayRecord = mayWrite({ compared }, call) || compared.adopted.length + compared.inherited.length > 0;
   const isRecorded = !mayRecord || (marks.length === 0 && !compared.bases.head.isPurged);
   return scheduler.run(
     oneStep(() => {

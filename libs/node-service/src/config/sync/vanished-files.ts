@@ -4,7 +4,7 @@ import { CONFIG_PREFIX, key as toKey, prefixRange, type StateReader, type SyncRe
 import type { Guard } from '../../auth/principal.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
-import { recordOf, syncOf } from './bases.js';
+import { recordOf } from './bases.js';
 import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
 
 type Vanished = ResultOf<'configSync'>['vanished'][number];
@@ -26,7 +26,7 @@ export function* vanishedFiles(
   may: Guard['may'],
 ): Steps<readonly Vanished[]> {
   const rolling = [...reader.rollouts.running.values()].flatMap(({ rollout }) =>
-    syncOf(reader, rollout) ? namespaceOfPrefix(rollout.prefix) : [],
+    rollout.sync ? namespaceOfPrefix(rollout.prefix) : [],
   );
   const readable = [...new Set([...namespacesOf(reader), ...rolling])].filter((each) =>
     may({ permission: 'read', range: prefixRange(settingKey(each)) }),
@@ -34,17 +34,17 @@ export function* vanishedFiles(
   const others = readable.filter((each) => !folder.includes(each));
   const authors = new Set<string>();
   for (const namespace of others.length === 0 ? [] : readable.filter((each) => folder.includes(each))) {
-    const { head } = yield* recordOf(reader, namespace);
+    const { head } = recordOf(reader, namespace);
     if (head.revision > 0) authors.add(head.author);
   }
   const isOfFolder = (name: string): boolean => source !== '' || authors.has(name);
   const vanished: Vanished[] = [];
   for (const namespace of others) {
-    const record = yield* recordOf(reader, namespace);
+    const record = recordOf(reader, namespace);
     const fileName = isOfFolder(record.head.author) ? yield* storedFile(reader, namespace, record, source) : null;
     const hasSettings = fileName !== null;
     const { rollout } = reader.rollouts.running.get(settingKey(namespace)) ?? {};
-    const [sync, otherAuthor] = [rollout && syncOf(reader, rollout), textOfBytes(rollout?.author ?? '')];
+    const [sync, otherAuthor] = [rollout?.sync, textOfBytes(rollout?.author ?? '')];
     if (rollout && sync?.source === source && (isOfFolder(rollout.author) || otherAuthor === author))
       vanished.push({
         namespace,

@@ -1,14 +1,12 @@
 import { keysAbove } from '@latchkey/config/jobs';
 import {
   CONFIG_PREFIX,
-  isSyncComment,
   namesOf,
   type ApplyResult,
   type Key,
   type RunningRollout,
   type StateReader,
 } from '@latchkey/state-machine';
-import { hasRecords, syncOf } from '../bases.js';
 import { parsed, type Value } from '../json-values.js';
 
 type Candidate = RunningRollout['candidate'];
@@ -32,7 +30,7 @@ export class HidingRollouts {
 
   applied({ revisions }: ApplyResult): void {
     if (this.reader.rollouts.running.size === 0) return;
-    const running = [...this.reader.rollouts.running.values()].filter(({ rollout }) => syncOf(this.reader, rollout));
+    const running = [...this.reader.rollouts.running.values()].filter(({ rollout }) => rollout.sync);
     for (const id of this.#reasons.keys())
       if (!running.some(({ rollout }) => rollout.id === id)) this.#reasons.delete(id);
     for (const { events, revision } of running.length === 0 ? [] : revisions) {
@@ -49,9 +47,7 @@ export class HidingRollouts {
     const layer = key.slice(0, key.indexOf('/', CONFIG_PREFIX.length) + 1);
     const name = key.slice(layer.length);
     if (this.#reasons.has(rollout.id) || !namesOf(candidate).touches({ path: name, isLayered: true })) return;
-    const isSynced = hasRecords(this.reader)
-      ? this.reader.syncRecords.get(layer)?.head.revision === revision
-      : isSyncComment(this.reader.configHistory.versions(key).at(-1)?.comment ?? '');
+    const isSynced = this.reader.syncRecords.get(layer)?.head.revision === revision;
     if (isSynced || !this.#endangers(running, { layer, name, value })) return;
     const edited = key.slice(CONFIG_PREFIX.length);
     this.#reasons.set(rollout.id, `${edited} was changed by hand, and this roll-out would hide that`);
@@ -61,7 +57,7 @@ export class HidingRollouts {
   #endangers({ rollout: { prefix }, candidate }: RunningRollout, { layer, name, value }: Edit): boolean {
     const isDeletion = value === null;
     // Within a layer, the deeper key wins. A write of the same key aborts any roll-out.
-    if (layer === prefix) return hasRecords(this.reader) && !isDeletion && foldersOf(candidate).has(name);
+    if (layer === prefix) return !isDeletion && foldersOf(candidate).has(name);
     // Deleting a key that is in no file only ends an edit.
     const leavesGap = isDeletion && this.reader.syncRecords.get(layer)?.claims.has(name) === true;
     // Unlike any other value, null lets the keys below it through.

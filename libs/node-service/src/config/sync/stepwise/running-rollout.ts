@@ -3,7 +3,6 @@ import type { Steps } from '@latchkey/scheduler';
 import { blocksClaims, type StateReader } from '@latchkey/state-machine';
 import { textOfBytes } from '../../../wire/key-text.js';
 import { settingKey } from '../../config-command.js';
-import { syncOf } from '../bases.js';
 import { viewerOf, type Compared } from '../compare-file.js';
 import { isSame, type Value } from '../json-values.js';
 import { marksOf } from '../sync-command.js';
@@ -18,7 +17,7 @@ export function* runningRollout(
   const running = reader.rollouts.running.get(settingKey(request.namespace));
   if (running === undefined) return null;
   const { source, former } = viewerOf(request);
-  const starter = syncOf(reader, running.rollout)?.source;
+  const starter = running.rollout.sync?.source;
   const isTakenBack = ([name, value]: readonly [string, Value]): boolean => {
     const key = textOfBytes(name);
     // A take-over has no say in the keys that stay with the former source.

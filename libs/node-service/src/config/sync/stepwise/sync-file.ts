@@ -1,4 +1,4 @@
-// One file at a time: for roll-outs, a folder above the limit, a cluster at version 7, and the CLI of 0.5.
+// One file at a time: for roll-outs, and a folder above the limit.
 import type { RequestOf, ResultOf } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
 import type { ChangeCommand } from '@latchkey/state-machine';
@@ -8,13 +8,10 @@ import { settingKey } from '../../config-command.js';
 import { untilUndisturbed, type ConfigParts } from '../../config-parts.js';
 import { applyPlan } from '../../planner/planned-change.js';
 import type { Snapshot } from '../../snapshots.js';
-import { hasRecords } from '../bases.js';
 import { syncComment } from '../comments.js';
 import { compareFile, hasConflict, type Compared } from '../compare-file.js';
 import { fileResult } from '../file-result.js';
 import { commitMarks, commitOf, marksOf } from '../sync-command.js';
-import { adoptByComment } from './adopt-by-comment.js';
-import { withHiddenElsewhere } from './hidden-elsewhere.js';
 
 type Request = RequestOf<'configSync'>;
 
@@ -24,10 +21,10 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
   let { ifSyncRevision } = request;
   let compared = await compareFile(parts, request, call);
   const isOutdated = (): boolean => ifSyncRevision !== undefined && ifSyncRevision !== compared.bases.head.revision;
-  if (!dryRun && !isOutdated() && hasRecords(parts.reader)) {
+  if (!dryRun && !isOutdated()) {
     compared = await recorded(parts, compared, call);
     if (ifSyncRevision !== undefined) ifSyncRevision = compared.bases.head.revision;
-  } else if (adopt && !hasRecords(parts.reader) && !hasConflict(compared)) await adoptByComment(parts, compared, call);
+  }
   let attemptCount = 0;
   const result = await applyPlan(parts, {
     request: { ...request, comment: syncComment(fileName, request.comment), ...(adopt && { dryRun: true }) },
@@ -44,10 +41,7 @@ export async function syncFile(parts: ConfigParts, request: Request, call: RunCa
     mayHoldSecrets: compared.parsed.hidesValues,
     fileWarnings: compared.parsed.imported.warnings,
   });
-  const described = await fileResult(parts, compared, result, call);
-  // A dry run with `check` asks about one step of a folder that has been compared already.
-  if (!dryRun || request.check === true || !hasRecords(parts.reader)) return described;
-  return schedulerOf(parts.clock).run(withHiddenElsewhere(parts, compared, described, call.guard.may));
+  return fileResult(parts, compared, result, call);
 }
 
 /** Stores the marks of a comparison, and returns the one after that. */
@@ -69,7 +63,7 @@ async function withClaims(
   { step }: Request,
 ): Promise<ChangeCommand> {
   const { writes } = command;
-  if (!hasRecords(parts.reader) || writes.length === 0) return command;
+  if (writes.length === 0) return command;
   const commit = await schedulerOf(parts.clock).run(commitOf([{ compared, writes, marks: [] }]));
   const rollout = 'plan' in command ? command.plan : null;
   if (step === undefined) return { ...commit, rollout };
