@@ -1,9 +1,7 @@
 import { TlsCredentials } from '@latchkey/tls';
-import { Manager } from 'socket.io-client';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestAuthority } from '../../../test/support/certificates.js';
 import { slowLinkTo, type SlowLink } from '../../../test/support/slow-link.js';
-import { peerPath } from './handshake/peer-handshake.js';
 import type { PeerTransportLimits } from './peer-transport-limits.js';
 import { chunk, chunksOf, numbered, numbersOf, startNode } from './test-support/transport-harness.js';
 
@@ -50,15 +48,4 @@ it('keeps a link with TLS on which 16 KiB take longer than the ping timeout', as
   dialler.transport.send(acceptor.id, numbered(2, 20 * 1024));
   await expect.poll(() => [numbersOf(dialler), numbersOf(acceptor)]).toEqual([[1], [2]]);
   expect([acceptor.events, dialler.events]).toEqual([['up n2'], ['up n1']]);
-});
-
-it('announces the short ping timeout to a dialler of 0.7, which has no other check of its link', async () => {
-  const { transport } = await startNode('n1', { n2: 'none' }, { limits: { pingTimeoutMs: 2_000 } });
-  onTestFinished(() => transport.close());
-  const { engine } = new Manager(`http://127.0.0.1:${transport.address().port}`, {
-    path: peerPath,
-    transports: ['websocket'],
-    reconnection: false,
-  });
-  expect(await new Promise((resolve) => engine.once('handshake', resolve))).toMatchObject({ pingTimeout: 2_000 });
 });

@@ -43,6 +43,7 @@ describe('a node’s settings', () => {
 
   it.each([
     [{ LATCHKEY_CLIENT_PORT: 'abc' }, 'LATCHKEY_CLIENT_PORT'],
+    [{ LATCHKEY_MAX_CLUSTER_VERSION: '8' }, 'take a backup, stop all nodes, remove LATCHKEY_MAX_CLUSTER_VERSION'],
     [{ LATCHKEY_CLIENT_PORT: '70000' }, 'LATCHKEY_CLIENT_PORT'],
     [{ LATCHKEY_CLIENT_PORT: '-1' }, 'LATCHKEY_CLIENT_PORT'],
     [{ LATCHKEY_CLIENT_PORT: '7301.5' }, 'LATCHKEY_CLIENT_PORT'],

@@ -22,8 +22,8 @@ export class ReturnLinks {
   check(live: readonly ListedProcess[]): void {
     const before = this.attempts;
     this.attempts = new Map();
-    for (const { state, contact, hasReachedOwner, reachesActive } of live) {
-      if (state !== 'standby' || !(hasReachedOwner ?? reachesActive)) continue;
+    for (const { state, contact, hasReachedOwner } of live) {
+      if (state !== 'standby' || hasReachedOwner !== true) continue;
       const attempt = before.get(contact.publicKey) ?? { isUnreached: false, dueAtMs: -Infinity };
       this.attempts.set(contact.publicKey, attempt);
       if (this.clock.nowMs() >= attempt.dueAtMs) void this.call(contact, attempt);

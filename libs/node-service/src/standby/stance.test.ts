@@ -29,7 +29,7 @@ const listed = (id: string, traits?: Traits): ListedProcess => ({
   build: BUILD,
   state: id === 'owner' ? 'active' : 'standby',
   reachesActive: true,
-  ...(id === 'self' && { hasReachedOwner: true }),
+  hasReachedOwner: true,
   heartbeat: '1',
   data: { loadedBy: 'owner', clusterVersion: 9, keys: KEYS },
   ...traits,

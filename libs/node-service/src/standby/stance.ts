@@ -110,7 +110,7 @@ function whyWorse(process: ProcessEntry, other: ProcessEntry, data: DataFacts | 
 const isTooOld = ({ build }: ProcessEntry, data: DataFacts | undefined): boolean =>
   (build.supportedClusterVersion ?? build.maxClusterVersion) < (data?.clusterVersion ?? 0);
 
-const hasReachedOwner = (process: ProcessEntry): boolean => process.hasReachedOwner ?? process.reachesActive;
+const hasReachedOwner = (process: ProcessEntry): boolean => process.hasReachedOwner === true;
 
 const isUnreached = ({ contact }: ProcessEntry, owner: ProcessEntry | null): boolean =>
   owner?.unreached?.includes(contact.publicKey) === true;

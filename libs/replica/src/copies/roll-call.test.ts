@@ -36,13 +36,6 @@ it.each([
   expect(active.result(QUESTION)).toMatchObject({ witnesses });
 });
 
-it('takes the heartbeat of Latchkey 0.6 for its report, except on restored tables', () => {
-  const active = afterSeeing(PAIR);
-  active.take(viewOf(listed('a', { report: active.report }), listed('b')), null, 0);
-  expect(active.result(QUESTION)).toMatchObject({ witnesses: 'all' });
-  expect(active.result({ ...QUESTION, change: 'tables' })).toMatchObject({ witnesses: 'some' });
-});
-
 it('does not vouch for an owner without standbys', () => {
   const standby = afterSeeing(viewOf(listed('b')));
   standby.take(viewOf(listed('b', { report: standby.report })), null, 0);
@@ -114,7 +107,7 @@ it.each<readonly [string, string, readonly Partial<ListedProcess>[]]>([
   ['is not listed', 'some', []],
   ['has a session, but has not compared this place', 'some', [STALE]],
   ['has reported under one of two ids', 'all', [REPORTED, STALE]],
-  ['runs 0.6 under one of two ids', 'all', [{}, { heartbeat: null }]],
+  ['runs, but reports nothing', 'some', [{}]],
   ['has stopped without a report', 'sole', [STALE, { ...STALE, state: 'stopping' }]],
 ])('keeps through a new session that a peer %s: %s', (_what, witnesses, entries) => {
   const own = afterSeeing(PAIR, PAIR);

@@ -90,7 +90,7 @@ export class RollCall {
     const homes = entries.flatMap(({ report }) => (report?.place === place ? (report.from ?? []) : []));
     const peers = new Set(homes.flatMap((home) => (home.storeId === storeId ? home.peers : [])));
     for (const key of this.departed) if (!this.listed.has(key)) peers.delete(key);
-    const missing = [...peers, ...this.listed.keys()].filter((key) => !this.isAccountedFor(key, change));
+    const missing = [...peers, ...this.listed.keys()].filter((key) => !this.isAccountedFor(key));
     const isMissing = missing.length > 0;
     const predecessor = homes[0]?.storeId ?? null;
     const running = [...peers].filter((key) => this.listed.get(key)?.state !== 'stopping');
@@ -125,12 +125,9 @@ export class RollCall {
   }
 
   /** A copy that has a process's farewell also has all its writes. */
-  private isAccountedFor(key: string, change: Change): boolean {
+  private isAccountedFor(key: string): boolean {
     const entry = this.listed.get(key);
-    if (entry === undefined) return false;
-    if (entry.state === 'stopping' || this.hasReported(entry)) return true;
-    // Latchkey 0.6 compares before the first heartbeat of a session, which can outlast a restore of the tables.
-    return entry.report === undefined && entry.heartbeat !== null && change !== 'tables';
+    return entry?.state === 'stopping' || this.hasReported(entry);
   }
 }
 

@@ -43,9 +43,9 @@ export type ProcessEntry = {
   readonly state: ProcessState;
   /** False once a standby has failed to reach the active process for a while. */
   readonly reachesActive: boolean;
-  /** Absent in Latchkey 0.6. */
+  /** Absent in an entry that Latchkey 0.6 has left. */
   readonly report?: CopyReport | undefined;
-  /** It is the owner, or has had a link to it. Release 0.6 publishes neither this nor the fields below. */
+  /** It is the owner, or has had a link to it. */
   readonly hasReachedOwner?: boolean;
   /** It has claimed the store, other than by taking it back, and the previous owner's clients have not come to it yet. */
   readonly isOnTrial?: boolean;

@@ -102,14 +102,9 @@ export class LockWatch {
 
   private countWaits(own: readonly ServerSession[]): void {
     const before = this.checkCounts;
-    // Up to 0.5, the migration's lock is held by an idle session, while a second one does the work.
-    const isMigrating = own.some(
-      ({ changesSchema, holdsMigrationLock, clientWait }) =>
-        changesSchema && !holdsMigrationLock && (clientWait === null || !before.has(clientWait)),
-    );
     this.checkCounts = new Map();
-    for (const { clientWait, holdsMigrationLock } of own) {
-      if (clientWait === null || (holdsMigrationLock && isMigrating)) continue;
+    for (const { clientWait } of own) {
+      if (clientWait === null) continue;
       this.checkCounts.set(clientWait, (before.get(clientWait) ?? 0) + 1);
     }
   }

@@ -45,11 +45,7 @@ describe('the response to a heartbeat', () => {
     expect(read(line, OWNER, STANDBY)).toMatchObject({ isLoginWanted, processes, needsBeacon: false });
   });
 
-  it('knows that Latchkey 0.6 always wants and tries logins, and reads only advisory locks', () => {
-    expect(read('2 2', { id: 'a', state: 'active' }, STANDBY)).toMatchObject({
-      isLoginWanted: true,
-      needsBeacon: true,
-    });
-    expect(read('2 2', OWNER, { id: 'b', state: 'standby' }).processes[1]).toMatchObject({ isLoginStale: false });
+  it('asks for beacons beside a process that reads only advisory locks', () => {
+    expect(read('2 2', { id: 'a', state: 'active' }, STANDBY)).toMatchObject({ needsBeacon: true });
   });
 });

@@ -69,11 +69,11 @@ export class BeatReader {
     return {
       ...rest,
       needsBeacon: entries.some(([, { isPooled }]) => isPooled === undefined),
-      isLoginWanted: entries.some(([, entry], at) => entry.id === rest.owner && hasSignal(entry, counts[at])),
+      isLoginWanted: entries.some(([, entry], at) => entry.id === rest.owner && hasSignal(counts[at])),
       processes: entries.map(([key, entry], at) => ({
         ...entry,
         heartbeat: counts[at] ? `${key} ${counts[at]}` : null,
-        isLoginStale: entry.state === 'standby' && !hasSignal(entry, counts[at]),
+        isLoginStale: entry.state === 'standby' && !hasSignal(counts[at]),
       })),
     };
   }
@@ -81,8 +81,8 @@ export class BeatReader {
 
 /**
  * An odd heartbeat is a signal that needs no write, and so works on a read-only database. The owner asks for logins with
- * it, and a standby says that it has just tried one. Latchkey 0.6 expects them, and tries them, all the time.
+ * it, and a standby says that it has just tried one.
  */
-function hasSignal({ hasReachedOwner }: Entry, count = ''): boolean {
-  return hasReachedOwner === undefined || Number.parseInt(count, 16) % 2 === 1;
+function hasSignal(count = ''): boolean {
+  return Number.parseInt(count, 16) % 2 === 1;
 }

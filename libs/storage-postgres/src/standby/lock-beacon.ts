@@ -1,8 +1,8 @@
 import type { StoreConnection } from '../connection/store-connection.js';
 
 /**
- * Shows a pooled process's heartbeat to Latchkey 0.6, which reads only advisory locks, and replaces a process without
- * one. The locks belong to an open transaction, which has no snapshot and no id, and so keeps no old rows.
+ * Shows a pooled process's heartbeat to a process whose role has no counter, and which reads only
+ * advisory locks. The locks belong to an open transaction, which has no snapshot and no id, and so keeps no old rows.
  */
 export class LockBeacon {
   private key: number | null = null;

@@ -99,7 +99,7 @@ describe('the roster behind pgbouncer', { tags: ['postgres', 'pgbouncer'] }, () 
     expect(await join(url, 'd').read(a)).toEqual(expect.any(String));
   });
 
-  it('also holds a lock while a process of 0.6 is listed, in a transaction that keeps no old rows', async () => {
+  it('also holds a lock while a process without a counter is listed, in a transaction that keeps no old rows', async () => {
     const { url, pooledUrl } = await pooledDatabase();
     const [a, old] = [join(pooledUrl, 'a'), join(url, 'old')];
     const locked = async (id = a.id) => (await queryOnce(url, LOCKED_HEARTBEAT, [id]))[0]?.['count'];

@@ -116,9 +116,9 @@ describe('a node that does not belong to the cluster', () => {
 
   it.each([
     [
-      'another protocol version',
-      { version: 1, maxVersion: 1 },
-      `peer protocol version 1, this node speaks ${peerProtocolVersion}`,
+      'the protocol versions of 0.6',
+      { version: 6, maxVersion: 10 },
+      `peer protocol version 10, this node speaks ${peerProtocolVersion}`,
     ],
     [
       'another version that knows no channels',

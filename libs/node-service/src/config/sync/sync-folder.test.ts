@@ -49,6 +49,16 @@ describe('the plan of a folder', () => {
     expect(await site.plan(OLD, { check: true })).toMatchObject({ ...markers, files });
   });
 
+  it('refuses to ask an SDK that would check only one of several namespaces', async () => {
+    const site = await Site.synced();
+    await site.serve(1, 'base', 'app');
+    const instance = { name: 'shop', host: 'host', pid: 1, version: '0.5.0', labels: [] };
+    await site.settle(site.propose({ type: 'instanceRegister', leaseId: lease(1), instance }));
+    const refusal = { code: 'UPGRADE_REQUIRED', message: expect.stringContaining('SDK before 0.6') };
+    expect(await errorOf(site.plan(NEW, { check: true }))).toMatchObject(refusal);
+    expect(await errorOf(site.plan({ app: NEW.app }, { check: true }))).toBeNull();
+  });
+
   it('asks the instances only on request, and only if no file has an error', async () => {
     const site = await Site.synced();
     await site.serve(1, 'base', 'app');

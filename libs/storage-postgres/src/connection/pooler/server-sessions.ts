@@ -1,7 +1,7 @@
 import type { ClientBase } from 'pg';
 import { STORE_ROW } from '../../schema-names.js';
 import { withTimeout } from '../pg-internals.js';
-import { MARK_CLASS, markOf, MIGRATION_LOCK, sessionNames } from './session-names.js';
+import { MARK_CLASS, markOf, sessionNames } from './session-names.js';
 import type { SessionLocator } from './session-setup.js';
 
 export type ServerSession = {
@@ -15,8 +15,6 @@ export type ServerSession = {
   readonly clientWait: string | null;
   /** How long it has been idle in a transaction, or null. */
   readonly idleMs: number | null;
-  readonly holdsMigrationLock: boolean;
-  readonly changesSchema: boolean;
 };
 
 const CLIENT_WAIT = `
@@ -39,9 +37,7 @@ const SESSIONS = `
            ${hasLock(`locktype = 'advisory' AND objsubid = 2 AND classid = ${MARK_CLASS} AND objid = ANY ($3)`)} AS "isOwn",
          pid IN (SELECT pid FROM blockers) AS "isBlocker",
          ${CLIENT_WAIT} AS "clientWait",
-         CASE WHEN state = 'idle in transaction' THEN 1000 * extract(epoch FROM now() - state_change)::float8 END AS "idleMs",
-         ${hasLock(`locktype = 'advisory' AND objsubid = 1 AND objid = ${MIGRATION_LOCK} AND granted`)} AS "holdsMigrationLock",
-         ${hasLock(`locktype = 'relation' AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'AccessExclusiveLock')`)} AS "changesSchema"
+         CASE WHEN state = 'idle in transaction' THEN 1000 * extract(epoch FROM now() - state_change)::float8 END AS "idleMs"
   FROM pg_stat_activity
   WHERE datname = current_database() AND pid NOT IN (SELECT pid FROM ${LOCATED}) AND EXISTS (SELECT FROM blockers)
   ORDER BY pid`;
