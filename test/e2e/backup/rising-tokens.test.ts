@@ -59,6 +59,12 @@ describe('fencing tokens', () => {
       const [at, isRestore] = [below(backups.length), RESTORES.includes(move)];
       const path = (isRestore ? backups[at] : backups.at(-1)) ?? expect.fail('no backup');
       story.push(`${move}${isRestore ? ` from backup ${at}` : ''}`);
+      // Only a cluster that is no longer held back can take new nodes.
+      if (move === 'grow' && story.length === 1)
+        await line
+          .stop()
+          .then(() => line.start())
+          .then(() => line.tokens());
       if (move === 'grow') await line.grow();
       else if (move.startsWith('restore')) {
         await line.restore(path, move === 'restore one' ? 1 : 3, move !== 'restore each of three');

@@ -151,6 +151,7 @@ it.each(SEEDS)(
     await nodes.clock.advance(5_000);
     const client = await nodes.connect();
     expect(await nodes.settle(Promise.all(written.map((key) => client.kv.get(key))))).not.toContain(null);
+    await nodes.clock.advance(1_000);
     expect(new Set(nodes.all.map(({ status }) => status.status().stateHash)).size).toBe(1);
   },
 );

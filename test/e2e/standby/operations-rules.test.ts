@@ -96,7 +96,9 @@ async function start(others: readonly Traits[] = [], options: Partial<NodeOption
     return promise;
   };
   await settle(node.start({ ...options, standbys }));
-  await clock.advance(2_000);
+  await clock.advance(1_000);
+  await standbys.refresh();
+  await clock.advance(1_000);
   const { service } = node;
   invariant(service !== null, 'the node has started');
   const mayStop = async (index: number, takeTurns = true) =>

@@ -43,7 +43,7 @@ describe('a node’s settings', () => {
 
   it.each([
     [{ LATCHKEY_CLIENT_PORT: 'abc' }, 'LATCHKEY_CLIENT_PORT'],
-    [{ LATCHKEY_MAX_CLUSTER_VERSION: '8' }, 'take a backup, stop all nodes, remove LATCHKEY_MAX_CLUSTER_VERSION'],
+    [{ LATCHKEY_MAX_CLUSTER_VERSION: '8' }, 'LATCHKEY_MAX_CLUSTER_VERSION'],
     [{ LATCHKEY_CLIENT_PORT: '70000' }, 'LATCHKEY_CLIENT_PORT'],
     [{ LATCHKEY_CLIENT_PORT: '-1' }, 'LATCHKEY_CLIENT_PORT'],
     [{ LATCHKEY_CLIENT_PORT: '7301.5' }, 'LATCHKEY_CLIENT_PORT'],
@@ -78,6 +78,10 @@ describe('a node’s settings', () => {
     const message = refusal({ ...MEMORY, ...variables });
     expect(message.startsWith(`${variable}: `)).toBe(true);
     expect(message).not.toContain('\n');
+  });
+
+  it('names the step for a cluster that is held below the floor', () => {
+    expect(refusal({ ...MEMORY, LATCHKEY_MAX_CLUSTER_VERSION: '8' })).toContain('take a backup, stop all nodes');
   });
 
   it('never shows a secret in its refusal', () => {

@@ -323,7 +323,10 @@ describe('the others', () => {
     await world.list('other').clock.advance(2_000);
     expect([world.forget.mock.calls, world.published?.unreached]).toEqual([[], undefined]);
     Object.assign(world.host, { canReach: async () => false });
-    await world.list('laptop').list('gone', { state: 'stopping', heartbeat: null }).clock.advance(2_000);
+    await world
+      .list('laptop', { hasReachedOwner: true })
+      .list('gone', { state: 'stopping', heartbeat: null })
+      .clock.advance(2_000);
     expect([world.forget.mock.lastCall, world.published?.unreached]).toEqual([[['gone']], ['laptop']]);
     expect(world.election.processes().map(({ id, state }) => `${id} ${state}`)).toEqual([
       'self-1 active',
