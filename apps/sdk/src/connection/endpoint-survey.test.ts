@@ -24,7 +24,7 @@ it('starts promptly if the endpoints that respond serve one cluster, and is refu
   const layouts = fc.array(fc.constantFrom('a', 'b', 'silent', 'down'), { minLength: 3, maxLength: 3 });
   await fc.assert(
     fc.asyncProperty(layouts, async (nodes) => {
-      const clusterCount = ['a', 'b'].filter((each) => nodes.includes(each)).length;
+      const clusterCount = (['a', 'b'] as const).filter((each) => nodes.includes(each)).length;
       fc.pre(clusterCount > 0);
       const world = worldOf(...nodes);
       const opening = world.finish(world.makeCore().open(), PROMPT_MS);

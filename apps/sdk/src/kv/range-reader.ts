@@ -23,8 +23,9 @@ export async function readRange(
   const first = await requests.call(request);
   const { epoch } = history;
   const { revision = first.revision, limit = 0 } = request;
+  const maxCount = limit === 0 ? Infinity : limit;
   let { records, more } = first;
-  while (more && (limit === 0 || records.length < limit)) {
+  while (more && records.length < maxCount) {
     const last = records.at(-1);
     const range = last === undefined ? null : rangeAfter(request.range, last.key);
     if (range === null) break;

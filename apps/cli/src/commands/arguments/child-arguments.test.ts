@@ -22,7 +22,12 @@ async function parse(words: readonly string[]): Promise<unknown> {
   return outcome;
 }
 
-const RUNNERS = ['lock a', 'lock --ttl 5s a --shared', '--token-file lock once a --for=1h', 'config exec a --keep-case'];
+const RUNNERS = [
+  'lock a',
+  'lock --ttl 5s a --shared',
+  '--token-file lock once a --for=1h',
+  'config exec a --keep-case',
+];
 const FOREIGN = ['--version', '2.4.1', '--help', '-h', '-x', '--force', '--wait', 'status', '-', ''];
 const OWN = ['--json', '--endpoints', '--timeout=1s', '--key'];
 
