@@ -1,4 +1,5 @@
 import { Command, CommanderError } from 'commander';
+import { suggestLongerOption } from './commands/arguments/longer-option.js';
 import { addAuthCommands } from './commands/auth/auth.js';
 import { addBackupCommand } from './commands/cluster/backup.js';
 import { addCertCommands } from './commands/setup/cert.js';
@@ -89,7 +90,6 @@ export function createProgram(output: Output, json: boolean): Command {
     .description('Distributed locks and live configuration.')
     .version(VERSION, '--version', 'print the version')
     .exitOverride()
-    .configureOutput({ outputError: (text) => output.note(usageLine(text, json)) })
     .configureHelp({ showGlobalOptions: true })
     .addHelpText('after', EXIT_CODE_HELP);
   addGlobalOptions(program);
@@ -100,7 +100,13 @@ export function createProgram(output: Output, json: boolean): Command {
   }
   // The help command is listed in the last group.
   program.helpCommand(true);
+  reportUsageErrors(program, (text) => output.note(usageLine(text, json)));
   return program;
+}
+
+function reportUsageErrors(command: Command, report: (text: string) => void): void {
+  command.configureOutput({ outputError: (text) => report(suggestLongerOption(text, command)) });
+  for (const child of command.commands) reportUsageErrors(child, report);
 }
 
 /** Detects `--json` before parsing, so that usage errors are JSON too. Arguments after "--" belong to another program. */

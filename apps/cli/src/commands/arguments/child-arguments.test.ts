@@ -51,13 +51,13 @@ it.each(['elect a --version', 'config get a/b --version 3', 'lock a --version ./
 
 it.each([
   ['config set a/b 1 --check', "unknown option '--check'"],
-  ['lock a --wait 5s -- true', "unknown option '--wait'"],
+  ['lock a --wait 5s -- true', "unknown option '--wait' (Did you mean --wait-timeout?)"],
   ['lock a --wait 5s ./x --help', "unknown option '--wait'"],
   ['once a --wait=5s -- true', "unknown option '--wait=5s'"],
   ['elect a me --wait 5s', "unknown option '--wait'"],
   ['kv watch a --key', "option '--key <file>' argument missing"],
   ['kv watch --key a', "missing required argument 'prefix'"],
-  ['up --data x', "unknown option '--data'"],
+  ['up --data x', "unknown option '--data' (Did you mean --data-dir?)"],
   ['node --config f --id n1', "unknown option '--id'"],
   ['wait-safe-to-stop --id n1', "unknown option '--id'"],
   ['rollout status a --follow', "unknown option '--follow'"],
