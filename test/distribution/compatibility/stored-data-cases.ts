@@ -5,7 +5,7 @@ import { queryOnce } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { STEADY_LEADER } from '../../support/stalls.js';
 import { waitFor } from '../../support/wait-for.js';
-import { isAtLeast } from '../releases.js';
+import { clusterVersionOf, isAtLeast } from '../releases.js';
 import { keyValueSettings } from './build-stores.js';
 import { EMBEDDED_CLUSTERS, KEY_VALUE_CLUSTERS, POSTGRES_CLUSTERS, type Fixtures } from './fixture.js';
 import { bearer, httpCall, type HttpAnswer } from './http-call.js';
@@ -16,7 +16,7 @@ const NODES = ['n1', 'n2', 'n3'];
 /** No recorded call changes the data, and reads that arrive together share one round trip to the leader. */
 const CALLS_AT_ONCE = 16;
 
-async function startOn(fixtures: Fixtures): Promise<ServerCluster> {
+async function startOn(fixtures: Fixtures, started: readonly string[] = NODES): Promise<ServerCluster> {
   const storage = fixtures.has('n1.sql') ? 'postgres' : 'embedded';
   const settings = {
     ...STEADY_LEADER,
@@ -29,13 +29,22 @@ async function startOn(fixtures: Fixtures): Promise<ServerCluster> {
     if (storage === 'postgres') await queryOnce(cluster.databaseUrl(id), fixtures.text(`${id}.sql`));
     else fixtures.copyStore(id, cluster.dataDirectory(id));
   }
-  for (const id of NODES) cluster.startNode(id);
+  for (const id of started) cluster.startNode(id);
   return cluster;
 }
+
+const ready = (cluster: ServerCluster, id: string): Promise<boolean> =>
+  waitFor(
+    () => `${id}: ${cluster.output(id)}`,
+    async () => (await fetch(`${cluster.url(id)}/readyz`)).ok || null,
+    60_000,
+  );
 
 export function testStoredData(isChosen: (fixtures: Fixtures) => boolean): void {
   describe('the current build on Postgres', { tags: ['postgres'] }, () => {
     describe.each(POSTGRES_CLUSTERS.filter(isChosen))('with the databases of $name', checkStores);
+    const heldBack = POSTGRES_CLUSTERS.filter((fixtures) => fixtures.isHeldBack && isChosen(fixtures));
+    it.each(heldBack)('raises $name before it is ready, although a member is absent', expectRaiseByMajority);
   });
   describe.each([...EMBEDDED_CLUSTERS, ...KEY_VALUE_CLUSTERS].filter(isChosen))(
     'the current build on the files of $name',
@@ -43,18 +52,27 @@ export function testStoredData(isChosen: (fixtures: Fixtures) => boolean): void 
   );
 }
 
+async function expectRaiseByMajority(fixtures: Fixtures): Promise<void> {
+  const { calls, token } = fixtures.expected;
+  const read = calls.find(({ path }) => path === '/v1/kv?prefix=') ?? expect.unreachable();
+  await using cluster = await startOn(fixtures, ['n1', 'n2']);
+  async function expectRaised(id: string): Promise<void> {
+    await ready(cluster, id);
+    const status = await httpCall(cluster.url(id), { path: '/v1/status' }, token);
+    expect(status.body['clusterVersion']).toBeGreaterThanOrEqual(clusterVersionOf(fixtures));
+    expect(await httpCall(cluster.url(id), read, token)).toMatchObject(read.answer);
+  }
+  await Promise.all(['n1', 'n2'].map(expectRaised));
+  cluster.startNode('n3');
+  await expectRaised('n3');
+}
+
 function checkStores(fixtures: Fixtures): void {
   const { calls, revision, token } = fixtures.expected;
   let cluster: ServerCluster;
-  const ready = (id: string): Promise<boolean> =>
-    waitFor(
-      () => `${id}: ${cluster.output(id)}`,
-      async () => (await fetch(`${cluster.url(id)}/readyz`)).ok || null,
-      60_000,
-    );
   beforeAll(async () => {
     cluster = await startOn(fixtures);
-    await Promise.all(NODES.map(ready));
+    await Promise.all(NODES.map((id) => ready(cluster, id)));
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -96,7 +114,7 @@ function checkStores(fixtures: Fixtures): void {
   it('returns the same after a restart', async () => {
     await cluster.kill('n1');
     cluster.startNode('n1');
-    await ready('n1');
+    await ready(cluster, 'n1');
     await expectReleasedAnswers('n1');
   });
 

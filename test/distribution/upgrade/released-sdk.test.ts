@@ -86,7 +86,7 @@ it('queues for a lock and gets a higher fencing token', async () => {
   await expect(other.lock('job').acquire({ waitMs: 0 })).rejects.toBeInstanceOf(sdk.LockHeldError);
   const waiting = other.lock('job').acquire({ owner: 'second' });
   await waitFor('the waiter', async () => (await client.lock('job').inspect()).queue[0]);
-  expect(await client.listLocks()).toMatchObject([
+  expect((await client.listLocks()).locks).toMatchObject([
     { name: 'job', holders: [{ owner: 'first' }], queue: [{ owner: 'second', position: 1 }] },
   ]);
   await held.release();

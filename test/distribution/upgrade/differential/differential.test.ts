@@ -19,9 +19,9 @@ describe(`generated programs, on ${RELEASE.version} and this build`, () => {
 });
 
 it('finds a planted difference, and shrinks its program to the one call that shows it', async () => {
-  const settings = { LATCHKEY_QUOTA_BYTES: '100000' };
+  const settings = { LATCHKEY_MAX_VALUE_BYTES: '2048' };
   await using comparison = await Comparison.start({ node: RELEASE, client: RELEASE, settings });
-  const large = new Call('app.set', 'large', 'x'.repeat(200_000));
+  const large = new Call('kv.put', 'large', 'x'.repeat(4_096));
   const [finding = expect.unreachable()] = await comparison.run([new Call('app.set', 'a', 1), large]);
   expect((await comparison.shrink(finding, () => true)).program).toEqual([large]);
 });

@@ -99,7 +99,7 @@ const UPKEEP: readonly Maker[] = [
     }),
   (from, namespace, key) =>
     new Call(`${namespace}.undo`, { ...from.some({ key, revision: past(from) }), ...review(from) }),
-  (from, namespace, key) => new Call(`${namespace}.purgeHistory`, from.pick([key, undefined])),
+  (from, namespace, key) => new Call(`${namespace}.purgeHistory`, ...from.pick([[key], []])),
   (from, namespace) => new Call(`${namespace}.setRetention`, { versions: 1 + from.below(3) }),
   (from, namespace, key) => new Call(`${namespace}.setSchema`, key, from.pick(SCHEMAS)),
 ];
