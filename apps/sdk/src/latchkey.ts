@@ -113,10 +113,7 @@ export class Latchkey implements AsyncDisposable {
     return this.core.requests.call({ op: 'lockList', space: 'locks', prefix, ...consistencyField(checkList(options)) });
   }
 
-  /**
-   * The connected SDK clients, this one included: those of its identity, or all for an administrator.
-   * @throws LatchkeyError UPGRADE_REQUIRED below cluster version 6
-   */
+  /** The connected SDK clients, this one included: those of its identity, or all for an administrator. */
   async instances(): Promise<readonly ListedInstance[]> {
     const all: ListedInstance[] = [];
     for (;;) {

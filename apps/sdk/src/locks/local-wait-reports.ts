@@ -11,8 +11,7 @@ const REPEAT_MS = 20_000;
 
 /**
  * Tells the cluster of callers that wait behind this client's own hold of a plain lock. They have no queue entry, so
- * the list of problems would miss a hold that hangs in a service's only replica. The report is a read, which nodes of
- * earlier releases answer and forget.
+ * the list of problems would miss a hold that hangs in a service's only replica. The report is a read.
  */
 export class LocalWaitReports {
   readonly #reportedAtMs = new WeakMap<HeldEntry, number>();

@@ -187,7 +187,7 @@ export class FakeCluster implements Connector {
         // Asked only for a sign of life.
         return { result: {} };
       case 'configReport':
-        // Respond as a node of release 0.2 does.
+        // A refusal keeps the client from repeating its report.
         return { error: refusal('INVALID_ARGUMENT', { field: 'op' }) };
       default:
         return { error: refusal('INTERNAL') };

@@ -94,7 +94,7 @@ export const InstanceVerdict = z.object({
   lease: leaseId,
   verdict: z
     .enum(['accepted', 'unaffected', 'validated', 'rejected', 'silent'])
-    .describe('`validated`: an older SDK, which tells only that its validator passed.'),
+    .describe('`validated`: the instance tells only that its validator passed.'),
   reason: z.string().nullable(),
   unused: z.array(key).describe('Written, but neither declared nor kept by its validator.'),
   defaulted: z.array(key).describe('Removed or invalid, and replaced by a default.'),

@@ -1,5 +1,5 @@
 // A frequent job would spend most of its writes on rewriting its history. With `compactHistory`, its routine successes
-// wait in the summary, as five numbers each, and enter the history together. Until then, a reader of 0.6 does not list them.
+// wait in the summary, as five numbers each, and enter the history together.
 import { listOf } from '../key-reader.js';
 import type { JobEvent, JobRun, RecentRuns } from './job-events.js';
 

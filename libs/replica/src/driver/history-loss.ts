@@ -77,7 +77,7 @@ export class HistoryLoss<Outcome> {
     if (this.stage === 'recording') return true;
     if (isRollback(cause)) {
       // Unlike in `lose`, the store is marked even if the quorum needs this node: continuing from older data would
-      // reissue fencing tokens. The stored reason is `corrupt`, because release 0.2 must be able to read it.
+      // reissue fencing tokens.
       this.startRecording(identity, new HistoryLostError('corrupt', cause.message));
       return true;
     }

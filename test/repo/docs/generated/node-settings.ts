@@ -85,7 +85,7 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
     LATCHKEY_HISTORY_MEMORY_BYTES: ['Memory for historical values; the rest is read from the store'],
     LATCHKEY_VERIFY_INTERVAL_MS: ['Pause between passes of the store scrub; 0 disables it'],
     LATCHKEY_MAX_CLUSTER_VERSION: [
-      'Holds the cluster version back, which keeps a [rollback](../operate/upgrading.md#roll-back) possible',
+      'At least 9. Holds the cluster version back, which keeps a [rollback](../operate/upgrading.md#roll-back) possible',
     ],
     LATCHKEY_LONG_HOLDS: [
       'Comma-separated prefixes of locks that are held for long on purpose, and so are no [problem](problems.md)',
