@@ -571,12 +571,12 @@ class LiveSetting:
             if event.get("type") == "reset":
                 self._set(self._value_in(event["entries"]))
             elif event.get("key") == self._key:
-                self._set(event["value"] if event["type"] == "set" else self._default)
+                self._set(_plain_value(event) if event["type"] == "set" else self._default)
             self._position, fields = fields.get("id", self._position), {}
         raise ConnectionError("the stream ended")
 
     def _value_in(self, entries: Sequence[Mapping[str, Any]]) -> Any:
-        return next((entry["value"] for entry in entries if entry["key"] == self._key), self._default)
+        return next((_plain_value(entry) for entry in entries if entry["key"] == self._key), self._default)
 
     def _set(self, value: Any) -> None:
         previous, self._value = self._value, value
@@ -989,6 +989,12 @@ def _error_body(response: http.client.HTTPResponse) -> Any:
         return json.load(response)
     except ValueError:
         raise ValueError(f"HTTP {response.status} {response.reason}, probably from a proxy") from None
+
+
+def _plain_value(entry: Mapping[str, Any]) -> Any:
+    if entry.get("secret"):  # its value is a mask, which would pass for a password
+        raise LatchkeyError("SECRET_UNAVAILABLE", f"{entry['key']} is a secret, and this client reveals none")
+    return entry["value"]
 
 
 def _error_of(body: Any) -> LatchkeyError:

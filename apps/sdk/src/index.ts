@@ -146,5 +146,6 @@ export type {
 } from '@latchkey/contracts';
 export type { ConsistencyOptions } from './requests/read-consistency.js';
 export type { RevealOptions } from './config/secrets/reveal.js';
+export type { MaskOptions } from './config/secrets/withheld.js';
 export { SECRET_MASK } from '@latchkey/contracts';
 export type { ShutdownOptions, ShutdownResult } from './shutdown/client-shutdown.js';

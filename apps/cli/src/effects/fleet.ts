@@ -58,11 +58,12 @@ export async function settingsOf(
   const above = new Set(paths.flatMap((path) => keysAbove(path)).filter(Boolean));
   const topmost = paths.filter((path) => !paths.some((other) => other !== path && path.startsWith(other)));
   const lists = await Promise.all([
-    ...topmost.map((path) => config.getAll(path)),
-    ...Array.from(above, async (key) => (await config.get(key)) ?? []),
+    ...topmost.map((path) => config.getAll(path, { mask: true })),
+    ...Array.from(above, async (key) => (await config.get(key, { mask: true })) ?? []),
   ]).catch(async (error: unknown) => {
     // The limit on a key includes its namespace, so a key of one layer may be too long to ask another for.
-    if (error instanceof LatchkeyError && error.code === 'INVALID_ARGUMENT') return [await config.getAll()];
+    if (error instanceof LatchkeyError && error.code === 'INVALID_ARGUMENT')
+      return [await config.getAll('', { mask: true })];
     throw error;
   });
   return [...new Map(lists.flat().map((entry) => [entry.key, { namespace, ...entry }])).values()];

@@ -98,9 +98,9 @@ export type ConfigImportOptions = ConfigChangeOptions &
     readonly documents?: readonly number[];
     /** A map whose key has this many segments is one setting, and replaces the settings below it. */
     readonly depth?: number;
-    /** Deletes the settings that the file lacks. */
+    /** Deletes the settings that the file lacks. Secrets stay, unless the import has `secret`. */
     readonly prune?: boolean;
-    /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
+    /** Encrypts every setting of the file. Without it, a file that would change a secret is refused. */
     readonly secret?: boolean;
     /** Starts a roll-out of the changes instead of writing them. */
     readonly rollout?: RolloutPlan;

@@ -55,6 +55,7 @@ import type { ConfigParts } from './config-parts.js';
 import { Rollout, type RolloutOptions, type StartedRollout } from './rollouts/rollout.js';
 import { waitForInstances, type ConfigStatus, type WaitForInstancesOptions } from './rollouts/wait-for-instances.js';
 import { revealRecords, type RevealOptions } from './secrets/reveal.js';
+import { listedEntry, namedEntry, type MaskOptions } from './secrets/withheld.js';
 import { readHistory } from './setting-history.js';
 
 /** The options that remain when `hasChangeOptions` is false. */
@@ -86,28 +87,31 @@ export class ConfigClient {
     this.requests = parts.requests;
   }
 
-  /** Reads a setting. Returns null if it does not exist. */
+  /**
+   * Reads a setting. Returns null if it does not exist.
+   * @throws LatchkeyError with the code SECRET_UNAVAILABLE for a secret, unless the call has `reveal` or `mask`
+   */
   async get<Value = unknown>(
     key: string,
-    options: RevealOptions & ConsistencyOptions = {},
+    options: MaskOptions & ConsistencyOptions = {},
   ): Promise<ConfigEntry<Value> | null> {
     const { reveal } = CHECK.get(options);
     const { record } = await this.requests.call({ op: 'get', key: this.#fullKey(key), ...consistencyField(options) });
     const [shown = null] = reveal === true ? await revealRecords(this.requests, [record], { reveal }) : [record];
-    return shown === null ? null : configEntry<Value>(shown, this.#keyPrefix);
+    return shown === null ? null : namedEntry(configEntry<Value>(shown, this.#keyPrefix), options);
   }
 
   /** Every entry whose key begins with `prefix`, in key order, all as of one revision. */
   async getAll<Value = unknown>(
     prefix = '',
-    options: RevealOptions & ConsistencyOptions = {},
+    options: MaskOptions & ConsistencyOptions = {},
   ): Promise<readonly ConfigEntry<Value>[]> {
     const { reveal } = CHECK.getAll(options);
     const { records } = await readSnapshot(withConsistency(this.requests, options), {
       prefix: this.#keyPrefix + checked('config.getAll', 'prefix', KEY_PART, prefix),
     });
     const shown = await revealRecords(this.requests, records, { reveal });
-    return shown.map((record) => configEntry<Value>(record, this.#keyPrefix));
+    return shown.map((record) => listedEntry(configEntry<Value>(record, this.#keyPrefix), options));
   }
 
   /**
@@ -230,7 +234,7 @@ export class ConfigClient {
   }
 
   /**
-   * Restores the namespace, or a part of it, as one new revision. Entries that did not exist then are deleted.
+   * Restores the namespace, or a part of it, as one new revision. Entries that did not exist then are deleted. Secrets stay as they are.
    * @throws CompactedError when the history of any entry does not reach back that far; SchemaViolationError
    */
   async rollbackAll(options: ConfigRollbackOptions): Promise<ReviewedDiff & StartedRollout> {
@@ -240,7 +244,7 @@ export class ConfigClient {
   }
 
   /**
-   * Restores the entries that one change replaced, as one new revision. Other entries stay as they are.
+   * Restores the entries that one change replaced, as one new revision. Other entries stay as they are. A secret needs its `key`.
    * @throws RevisionMismatchError if one of them has changed since; CompactedError if its earlier value is gone; SchemaViolationError
    */
   async undo(
@@ -269,6 +273,7 @@ export class ConfigClient {
   /**
    * Drops the past versions of one entry, or of all. Current values stay. `notes` name the plain copies of secrets that remain.
    * A purged value stays readable by its revision until `kv.compact`, and may remain in stores and backups after that.
+   * @throws LatchkeyError with the code NOT_FOUND if the name has neither a setting nor a history
    */
   async purgeHistory(key?: string): Promise<HistoryCut & { readonly notes?: readonly ConfigNote[] }> {
     if (arguments.length > 0) checked('config.purgeHistory', 'key', NOT_UNDEFINED, key);
@@ -322,7 +327,7 @@ export class ConfigClient {
     };
   }
 
-  /** The namespace, or the entries under `prefix`, as the text of a file; JSON by default. With `reveal`, nothing in it marks a secret, so an import elsewhere stores plain text. */
+  /** The namespace, or the entries under `prefix`, as the text of a file; JSON by default. With `reveal`, it lists its secrets, so that an import keeps them secret. */
   async export(options: ExportOptions = {}): Promise<string> {
     const request = { format: 'json', ...CHECK.export(options ?? {}), op: 'configExport' } as const;
     return (await this.requests.call({ ...request, namespace: this.namespace })).text;

@@ -8,7 +8,7 @@ export type ConfigEntry<Value = unknown> = {
   /** The key, without the namespace. */
   readonly key: string;
   readonly value: Value;
-  /** `value` is `SECRET_MASK` unless the call had `reveal`. */
+  /** Any use of `value` throws, unless the call had `reveal` or `mask`. */
   readonly secret?: true;
   readonly revision: number;
   /** The setting's version: 1 when created, and one more with every change since. */

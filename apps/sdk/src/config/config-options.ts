@@ -9,6 +9,7 @@ import type {
 } from './config-changes.js';
 import type { ConfigWatchOptions } from './config-watch.js';
 import type { RevealOptions } from './secrets/reveal.js';
+import type { MaskOptions } from './secrets/withheld.js';
 
 export type ConfigWriteOptions = ConfigChangeOptions & {
   /** The entry's revision that must be current; 0 = it must not exist. */
@@ -16,7 +17,7 @@ export type ConfigWriteOptions = ConfigChangeOptions & {
 };
 
 export type ConfigSetOptions = ConfigWriteOptions & {
-  /** True encrypts the value. False lets plain text replace a secret, which is refused otherwise. */
+  /** True encrypts the value. False lets plain text replace a secret, or follow a deleted one, which is refused otherwise. */
   readonly secret?: boolean | undefined;
   /** Also deletes the keys below, in the same revision. Needs the permission `read` too. */
   readonly replace?: boolean;
@@ -35,7 +36,7 @@ export type ExportOptions = {
   readonly names?: EnvNames;
 };
 
-const READ = { ...CONSISTENCY_RULES, reveal: FLAG };
+const READ = { ...CONSISTENCY_RULES, reveal: FLAG, mask: FLAG };
 const CHANGE = { author: CHECKED_LATER, comment: CHECKED_LATER, ifLockHeld: CHECKED_LATER, strict: FLAG };
 const WRITE = { ...CHANGE, ifRevision: CHECKED_LATER };
 const PLAN = { ...CHANGE, check: CHECKED_LATER, timeoutMs: CHECKED_LATER };
@@ -43,8 +44,8 @@ const REVIEW = { ...PLAN, dryRun: CHECKED_LATER, rollout: CHECKED_LATER };
 
 /** The checks of the options of `ConfigClient`, by method. */
 export const CHECK = {
-  get: optionCheck<RevealOptions & ConsistencyOptions>('config.get', READ),
-  getAll: optionCheck<RevealOptions & ConsistencyOptions>('config.getAll', READ),
+  get: optionCheck<MaskOptions & ConsistencyOptions>('config.get', READ),
+  getAll: optionCheck<MaskOptions & ConsistencyOptions>('config.getAll', READ),
   history: optionCheck<RevealOptions>('config.history', { reveal: FLAG }),
   set: optionCheck<ConfigSetOptions>('config.set', { ...WRITE, secret: CHECKED_LATER, replace: FLAG }),
   delete: optionCheck<ConfigWriteOptions>('config.delete', WRITE),
@@ -97,6 +98,7 @@ export const CHECK = {
     fromRevision: NUMBER,
     signal: SIGNAL,
     reveal: FLAG,
+    mask: FLAG,
     onError: FUNCTION,
   }),
 };

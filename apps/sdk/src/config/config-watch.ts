@@ -10,7 +10,8 @@ import type { WatchSource, WatchStream } from '../watch/watch-stream.js';
 import { streamFrom } from '../watch/watch-stream.js';
 import type { ConfigEntry } from './config-entry.js';
 import { configEntry, settingValue } from './config-entry.js';
-import { revealEvents, revealRecords, type RevealOptions } from './secrets/reveal.js';
+import { revealEvents, revealRecords } from './secrets/reveal.js';
+import { listedEntry, watchedChange, type MaskOptions } from './secrets/withheld.js';
 
 export type ConfigChange<Value = unknown> =
   | {
@@ -52,7 +53,7 @@ export type ResumeOptions = {
   readonly onError?: (error: unknown) => unknown;
 };
 
-export type ConfigWatchOptions = RevealOptions &
+export type ConfigWatchOptions = MaskOptions &
   ResumeOptions & {
     /** The first revision to deliver. Default: the next change. */
     readonly fromRevision?: number;
@@ -121,7 +122,7 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
   }
 
   readonly itemOf = (part: ConfigPart<Value>): ConfigChange<Value> =>
-    part.type === 'reset' ? part : configChange<Value>(part, this.parts.keyPrefix);
+    part.type === 'reset' ? part : watchedChange(configChange<Value>(part, this.parts.keyPrefix), this.parts.options);
 
   stop(): void {
     this.#isStopped = true;
@@ -183,7 +184,7 @@ class ConfigSource<Value> implements WatchSource<ConfigPart<Value>, ConfigChange
     if (!this.#isStopped) this.#subscription = this.#subscribe(revision + 1);
     const shown = await untilAvailable(this.parts, this.#hasEnded, () => revealRecords(requests, records, options));
     if (shown === null) return null;
-    const entries = shown.map((record) => configEntry<Value>(record, keyPrefix));
+    const entries = shown.map((record) => listedEntry(configEntry<Value>(record, keyPrefix), options));
     return [{ type: 'reset', key: prefix, value: null, previous: null, revision, entries }];
   }
 

@@ -51,7 +51,7 @@ export class ConfigController {
     id: 'getSetting',
     summary: 'Read a setting',
     response: 'Setting',
-    errors: ['KEY_NOT_FOUND', 'COMPACTED', 'FUTURE_REVISION'],
+    errors: ['KEY_NOT_FOUND', 'COMPACTED', 'FUTURE_REVISION', 'SECRET_UNAVAILABLE'],
   })
   get(
     @Requests() requests: ApiRequests,

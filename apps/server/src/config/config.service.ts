@@ -1,6 +1,7 @@
 import { Injectable } from '@nestjs/common';
 import { onlyRevision, type ChangeContext, type Consistency } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
+import { isSecretValue } from '@latchkey/state-machine';
 import type { Json } from '../docs/api-schemas.js';
 import { LazyList } from '../json/json-chunks.js';
 import type { ApiRequests } from '../transport/api-requests.js';
@@ -32,6 +33,11 @@ export class ConfigService {
       consistency,
     });
     if (record === null) throw wireError('KEY_NOT_FOUND', 'no such configuration key', { currentRevision });
+    if (!reveal && isSecretValue(record.value))
+      throw wireError('SECRET_UNAVAILABLE', `${key} is a secret; read it with reveal=true`, {
+        reason: 'notRevealed',
+        key,
+      });
     const [shown = record] = reveal ? await revealRecords(requests, [record]) : [];
     return { namespace, ...configEntry(shown, configPrefix(namespace)) };
   }

@@ -28,7 +28,12 @@ export function addConfigWatchCommand(config: Command, output: Output): void {
       try {
         await withClient(options, async (latchkey) => {
           const since = fromRevision === undefined ? {} : { fromRevision };
-          for await (const change of viewOf(latchkey, namespace, flags).watch(prefix, { ...since, signal, reveal })) {
+          for await (const change of viewOf(latchkey, namespace, flags).watch(prefix, {
+            ...since,
+            signal,
+            reveal,
+            mask: true,
+          })) {
             if (options.json) output.json(change);
             else
               for (const line of changeLines(change))

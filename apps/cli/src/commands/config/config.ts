@@ -1,8 +1,9 @@
 import { Option, type Command } from 'commander';
 import { SECRET_MASK, warned, type Warned } from '@latchkey/contracts';
-import type { ConfigEntry, ConfigSetOptions, ConfigWriteOptions, RevealOptions } from '@latchkey/sdk';
+import type { ConfigEntry, ConfigSetOptions, ConfigWriteOptions, MaskOptions, RevealOptions } from '@latchkey/sdk';
 import { withClient } from '../../client/with-client.js';
-import { keyNotFound } from '../../cli-error.js';
+import { CliError, keyNotFound } from '../../cli-error.js';
+import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import { parseConfigKey, parseConfigPrefix } from './config-path.js';
@@ -35,7 +36,7 @@ const KEY_HELP = 'namespace and key: payments/limits/max';
 type SetFlags = ConfigSetOptions & DeliveryFlags & { readonly string: boolean };
 type ReadFlags = LayersFlag & RevealOptions & ConsistencyFlag;
 
-const readOptions = (flags: ReadFlags): RevealOptions => ({ reveal: flags.reveal, ...consistencyOf(flags) });
+const readOptions = (flags: ReadFlags): MaskOptions => ({ reveal: flags.reveal, mask: true, ...consistencyOf(flags) });
 
 export function addConfigCommands(program: Command, output: Output): void {
   const config = program
@@ -79,10 +80,13 @@ function addGet(config: Command, output: Output): void {
         clientOptions(flags),
       );
       if (entry === null) throw keyNotFound(path);
+      if (entry.secret === true && flags.reveal !== true)
+        throw new CliError(
+          EXIT_CODE.usage,
+          `${path} ${entry.value === SECRET_MASK ? 'is' : 'holds'} a secret; --reveal prints its value`,
+        );
       if (options.json) output.json(entry);
       else output.line(showValue(entry.value));
-      if (entry.secret === true && flags.reveal !== true && !options.json)
-        output.note(`latchkey: note: ${path} is a secret; --reveal prints its value`);
     });
 }
 
@@ -92,8 +96,8 @@ function addSet(parent: Command, output: Output): void {
     .description('Sets a value. Valid JSON (100, true, {"a":1}) is stored as JSON, anything else as a string.')
     .argument('<key>', KEY_HELP)
     .argument('[value]', 'with --secret, omit it or give - to read standard input')
-    .option('--secret', 'store the value encrypted')
-    .option('--no-secret', 'replace a secret with plain text')
+    .option('--secret', 'store the value encrypted; a number stays text')
+    .option('--no-secret', 'store plain text where a secret is or was')
     .option('--replace', 'also delete the keys below it, in the same revision')
     .option('--string', 'store the value as text even if it is valid JSON', false)
     .addOption(ifRevisionOption());
@@ -153,7 +157,7 @@ function addDelete(parent: Command, output: Output): void {
     const text = (note: string): string => `deleted ${path} (${note})`;
     await deliver(options, output, { namespace, delivery }, async (config, planned) => {
       if (planned.rollout ?? planned.dryRun) {
-        if ((await config.get(key)) === null) throw keyNotFound(path);
+        if ((await config.get(key, { mask: true })) === null) throw keyNotFound(path);
         const { ifRevision, ...context } = flags;
         const write = { key, delete: true, ...revisionField(ifRevision) } as const;
         return planOrRollOut(config, [write], { ...context, ...planned }, { fields: { key }, text });

@@ -50,7 +50,7 @@ async function diffNamespaces(options: GlobalOptions, pair: Pair, output: Output
   const { namespace, other, prefix, reveal } = pair;
   if (other.includes('/')) throw usageError('--with takes a namespace; put a key prefix on the first one');
   const [own = [], others = []] = await withClient(options, (latchkey) =>
-    Promise.all([namespace, other].map((name) => latchkey.config(name).getAll(prefix, { reveal }))),
+    Promise.all([namespace, other].map((name) => latchkey.config(name).getAll(prefix, { reveal, mask: true }))),
   );
   // Two misspelt names must not pass for equal.
   if (own.length + others.length === 0)

@@ -36,14 +36,10 @@ export function addExecCommand(config: Command, output: Output): void {
       const { namespace, prefix } = parseConfigPrefix(path);
       const entries = await withClient<readonly Setting[]>(globalOptions(command), async (latchkey) => {
         const { reveal } = flags;
-        const listed = await viewOf(latchkey, namespace, flags).getAll(prefix, { reveal });
+        const listed = await viewOf(latchkey, namespace, flags).getAll(prefix, { reveal, mask: true });
         const layers = latchkey.layers([...(flags.layers ?? []), namespace]);
         const fields = await unlistedFields(layers, prefix, listed, { reveal });
-        if (fields === null)
-          output.note(
-            `warning: ${prefix.slice(0, -1)} is a secret; if it is an object, pass --reveal to set its fields`,
-          );
-        return withFields(listed, fields ?? [], flags, output);
+        return withFields(listed, fields, flags, output);
       });
       if (entries.length === 0) output.note(`warning: no settings under ${path}`);
       const merged = flags.layers === undefined ? withOverriddenFields(entries) : entries;

@@ -12,7 +12,7 @@ import { instanceTimeoutOption, parseStages, splitDelivery, type DeliveryFlags }
 import { writtenDiff } from './diff-text.js';
 import { readInput, readJsonInput } from '../arguments/input-file.js';
 import { failureMarkdown } from './plan-text.js';
-import { revealOption, warnOfRevealed } from './secret-flags.js';
+import { revealOption } from './secret-flags.js';
 import type { PlanFormat } from './show-plan.js';
 import { addSync, planOfFolder, withFolderFlags, type FolderFlags } from './sync.js';
 import { warnIfEmpty } from './unknown-names.js';
@@ -43,7 +43,7 @@ const withFileFlags = (command: Command): Command =>
     .addOption(new Option('--format <format>', 'default: by the file name').choices(CONFIG_FILE_FORMATS))
     .option('--documents <numbers>', 'the YAML documents to merge, such as 1,3', parseDocuments)
     .option('--depth <n>', 'keep a map as one setting once its key has n segments', parseDepth)
-    .option('--secret', 'store every setting of the file encrypted')
+    .option('--secret', 'store every setting of the file encrypted; only then may it change or prune a secret')
     .option('--prune', 'delete the settings that the file lacks');
 
 function addImport(parent: Command, output: Output): void {
@@ -132,7 +132,6 @@ function addExport(config: Command, output: Output): void {
           const client = latchkey.config(namespace);
           const exported = await client.export({ ...flags, ...scope });
           await warnIfEmpty(latchkey, namespace, scope.prefix ?? '', output);
-          if (flags.reveal === true) await warnOfRevealed(client, scope.prefix, output);
           return exported;
         });
         output.line(text.replace(/\n$/, ''));

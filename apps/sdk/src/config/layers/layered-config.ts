@@ -14,8 +14,8 @@ import { copyOfJson } from '../live/json-copy.js';
 import type { LiveOptions } from '../live/live-options.js';
 import { openLiveConfig } from '../live/open-live-config.js';
 import { LayersFeed, readLayers, type LayeredEntry } from './layers-feed.js';
-import type { RevealOptions } from '../secrets/reveal.js';
 import { secretField } from '../secrets/secret-value.js';
+import { listedEntry, namedEntry, watchedChange, type MaskOptions } from '../secrets/withheld.js';
 
 /** A change of the merged view. `namespace` is the layer that has the value now, or that had it last. */
 export type LayeredChange<Value = unknown> = {
@@ -28,8 +28,13 @@ export type LayeredChange<Value = unknown> = {
   | { readonly type: 'delete'; readonly value: null }
 );
 
-type WatchOptions = RevealOptions & ResumeOptions & { readonly signal?: AbortSignal };
-const checkWatch = optionCheck<WatchOptions>('layers.watch', { signal: SIGNAL, reveal: FLAG, onError: FUNCTION });
+type WatchOptions = MaskOptions & ResumeOptions & { readonly signal?: AbortSignal };
+const checkWatch = optionCheck<WatchOptions>('layers.watch', {
+  signal: SIGNAL,
+  reveal: FLAG,
+  mask: FLAG,
+  onError: FUNCTION,
+});
 
 /** Several namespaces as one read-only view. A setting replaces what earlier namespaces have at and below its key. */
 export class LayeredConfig {
@@ -46,7 +51,7 @@ export class LayeredConfig {
 
   async get<Value = unknown>(
     key: string,
-    options: RevealOptions & ConsistencyOptions = {},
+    options: MaskOptions & ConsistencyOptions = {},
   ): Promise<LayeredEntry<Value> | null> {
     checked('layers.get', 'key', REQUIRED_TEXT, key);
     CHECK.get(options);
@@ -55,13 +60,13 @@ export class LayeredConfig {
       this.namespaces,
       'get',
     );
-    return settings[0] ?? null;
+    return settings[0] === undefined ? null : namedEntry(settings[0], options);
   }
 
   /** Reads the merged settings under `prefix`, in key order and all as of one revision. */
   async getAll<Value = unknown>(
     prefix: string = '',
-    options: RevealOptions & ConsistencyOptions = {},
+    options: MaskOptions & ConsistencyOptions = {},
   ): Promise<readonly LayeredEntry<Value>[]> {
     checked('layers.getAll', 'prefix', KEY_PART, prefix);
     CHECK.getAll(options);
@@ -71,7 +76,7 @@ export class LayeredConfig {
         this.namespaces,
         'list',
       )
-    ).settings;
+    ).settings.map((entry) => listedEntry(entry, options));
   }
 
   /** The changes of the view from now on. Changes in quick succession may be merged; those with one `revision` belong together. */
@@ -112,7 +117,7 @@ export class LayeredConfig {
         stop();
         return null;
       },
-      itemOf: (change) => change,
+      itemOf: (change) => watchedChange(change, options),
       stop,
     });
   }
@@ -122,7 +127,7 @@ export class LayeredConfig {
     return openLiveConfig({ ...this.client, namespaces: this.namespaces, isLayered: true, path, options });
   }
 
-  #parts(rangeOf: FeedParts['rangeOf'], { reveal, ...options }: RevealOptions & ConsistencyOptions): FeedParts {
+  #parts(rangeOf: FeedParts['rangeOf'], { reveal, ...options }: MaskOptions & ConsistencyOptions): FeedParts {
     return {
       requests: withConsistency(this.client.requests, options),
       watches: this.client.watches,

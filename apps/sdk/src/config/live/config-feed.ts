@@ -131,7 +131,7 @@ export class NamespaceFeed implements ConfigFeed {
       prefix: '',
       range,
       historyEpoch,
-      options: { fromRevision: revision + 1, reveal },
+      options: { fromRevision: revision + 1, reveal, mask: true },
     });
     if (this.#isStopped) this.#changes.stop();
     return this.#state(revision, historyEpoch);

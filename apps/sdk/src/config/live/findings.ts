@@ -1,5 +1,4 @@
 // What a candidate does to one live object. A validator does not say which keys it knows, so it is tried with and without them.
-import { SECRET_MASK } from '@latchkey/contracts';
 import { configValue } from '../config-entry.js';
 import type { Candidate, Findings } from '../readers/reader.js';
 import { isSecretValue } from '../secrets/secret-value.js';
@@ -32,7 +31,6 @@ export type Trial = {
   /** Fields that a class has copied although it does not declare them. */
   readonly undeclared: readonly Path[];
   readonly reveals: boolean;
-  readonly hasValidator: boolean;
 };
 
 export async function findingsOf(trial: Trial): Promise<Findings> {
@@ -78,7 +76,6 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
       changedPaths(previous, after, { countsOrder: true }).length > 0,
     unused: keysOf(unused),
     defaulted: keysOf(defaulted),
-    masked: reveals ? [] : keysOf(maskedPaths(trial)),
   };
 }
 
@@ -103,17 +100,6 @@ async function filledIn(
     if (changed.some((each) => fieldAt(outcome.output, each) !== undefined)) filled.push(field);
   }
   return filled;
-}
-
-/** Secrets whose mask would replace a value or pass a validator. A reader that has had the mask so far does without the secret. */
-function maskedPaths(trial: Trial): readonly Path[] {
-  const { before, after, hasValidator, undeclared } = trial;
-  return Array.from(writtenValues(trial), ([path]) => path).filter((path) => {
-    const old = fieldAt(before, path);
-    if (fieldAt(after.input, path) !== SECRET_MASK || old === SECRET_MASK) return false;
-    const isKept = fieldAt(after.output, path) !== undefined && !undeclared.some((each) => startsWith(path, each));
-    return isKept && (hasValidator || old !== undefined);
-  });
 }
 
 /** The values that `after` lacks. In a secret only whole fields count: a deeper finding would confirm a guess of a field's name. */

@@ -1,17 +1,19 @@
 import { MAX_REASON_BYTES, SECRET_MASK } from '@latchkey/contracts';
 import { inBackground } from '../../waiting/background.js';
 import { brandError } from '../../errors/error-brand.js';
+import { hasCode } from '../../errors/latchkey-error.js';
 import { detached } from '../../locks/call-chain.js';
 import { warnOnce } from '../../options/option-warnings.js';
 import type { Candidate, Findings } from '../readers/reader.js';
+import { isMasked, notRevealed, withholdField } from '../secrets/withheld.js';
 import type { ConfigState } from './config-feed.js';
 import { findingsOf } from './findings.js';
 import { appliedBy, refuseGeneratorFunction, healthOf } from './hook-results.js';
 import { copyOfJson } from './json-copy.js';
 import type { LiveConfigParts } from './live-options.js';
 import { folderOf, objectOf } from './settings-object.js';
-import { safeTextOf, undeclaredFields, validated } from './validation.js';
-import type { Outcome } from './value-paths.js';
+import { isViolationAt, safeTextOf, undeclaredFields, validated } from './validation.js';
+import { fieldAt, isContainer, type Outcome } from './value-paths.js';
 
 export const DEFAULT_HOOK_TIMEOUT_MS = 10_000;
 const WITHHELD = "(the message is withheld, because it may quote a secret; see the instance's log)";
@@ -60,7 +62,7 @@ export class Hooks<Value extends object> {
     for (const { value } of secrets) this.parts.readers.secrets.add(value);
     const secretPaths = secrets.map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
     if (pace !== undefined) await pace();
-    return this.#validateInput(input, secretPaths);
+    return this.#validateInput(input, settings, secretPaths);
   }
 
   /** Finds out what a candidate does. The validator has already turned its `state` into `output`. */
@@ -71,12 +73,13 @@ export class Hooks<Value extends object> {
     const before = objectOf(path, stored.settings, namespaces);
     await pace();
     const input = objectOf(path, state.settings, namespaces);
+    const masked = state.settings.filter(isMasked);
     const run = async (each: unknown): Promise<Outcome | null> => {
       await pace();
       const copy = copyOfJson(each);
       await pace();
       signal.throwIfAborted();
-      const outcome = await this.#validateInput(copy, []).then(
+      const outcome = await this.#validateInput(copy, masked, []).then(
         (result) => ({ input: each, output: result }),
         () => null,
       );
@@ -84,7 +87,6 @@ export class Hooks<Value extends object> {
       return outcome;
     };
     const undeclared = await this.#enter(() => undeclaredFields(options.validate, output));
-    const [reveals, hasValidator] = [options.reveal === true, options.validate !== undefined];
     return findingsOf({
       path,
       candidate,
@@ -94,8 +96,7 @@ export class Hooks<Value extends object> {
       run,
       pace,
       undeclared,
-      reveals,
-      hasValidator,
+      reveals: options.reveal === true,
     });
   }
 
@@ -141,7 +142,7 @@ export class Hooks<Value extends object> {
   /** Describes an error in one line that fits the size limit of a report. */
   reasonOf(error: unknown): string {
     if (error instanceof HookError) return asReason(error.message);
-    if (!this.parts.readers.hasSeenSecrets) return asReason(messageOf(error));
+    if (!this.parts.readers.hasSeenSecrets || hasCode(error, 'SECRET_UNAVAILABLE')) return asReason(messageOf(error));
     const rules = safeTextOf(error);
     return asReason(rules === undefined ? `validate failed ${WITHHELD}` : `${rules} ${RULES_ONLY}`);
   }
@@ -158,13 +159,36 @@ export class Hooks<Value extends object> {
     return new HookError(`${shared} ${WITHHELD}`, { cause: new Error(start + (masked ?? SECRET_MASK)), ...options });
   }
 
-  async #validateInput(input: unknown, secretPaths: readonly string[]): Promise<Value> {
-    const {
-      path,
-      options: { validate },
-    } = this.parts;
+  /** A secret that is not revealed throws when the validator or the application reads it. */
+  async #validateInput(
+    input: unknown,
+    settings: ConfigState['settings'],
+    secretPaths: readonly string[],
+  ): Promise<Value> {
+    const { path, options } = this.parts;
+    const { validate, reveal } = options;
+    const advice = reveal === true ? 'set lastKnownGoodSecrets to keep it in the last-known-good file' : undefined;
+    const hidden = settings.filter(isMasked).map(({ key }) => ({
+      error: () => notRevealed(key, advice),
+      names: key === path ? [] : key.slice(folderOf(path).length).split('/'),
+    }));
+    const withhold = (object: unknown, { error, names }: (typeof hidden)[number]): void => {
+      const [holder, name] = [fieldAt(object, names.slice(0, -1)), names.at(-1)];
+      if (name === undefined) throw error();
+      if (isContainer(holder)) withholdField(holder, name, error);
+    };
+    for (const secret of hidden) withhold(input, secret);
     // Without a validator the caller only names the shape.
-    return validate === undefined ? (input as Value) : this.#enter(() => validated(validate, input, path, secretPaths));
+    if (validate === undefined) return input as Value;
+    const output = await this.#enter(() => validated(validate, input, path, secretPaths)).catch((error: unknown) => {
+      throw hidden.find(({ names }) => isViolationAt(error, `/${names.join('/')}`))?.error() ?? error;
+    });
+    for (const secret of hidden) {
+      // A class fills in its default without reading the field.
+      if (fieldAt(output, secret.names) !== undefined) throw secret.error();
+      withhold(output, secret);
+    }
+    return output;
   }
 
   async #call<Result>(name: string, hook: (limitMs: number) => Promise<Result>): Promise<Result> {

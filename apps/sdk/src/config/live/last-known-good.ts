@@ -5,6 +5,7 @@ import { SECRET_MASK } from '@latchkey/contracts';
 import { warnOnce } from '../../options/option-warnings.js';
 import type { ConfigState, SourcedSetting } from './config-feed.js';
 import type { RevealOptions } from '../secrets/reveal.js';
+import { isMasked } from '../secrets/withheld.js';
 
 const FORMAT = 1;
 
@@ -33,15 +34,8 @@ export class LastKnownGoodFile {
       if (JSON.stringify(scope) !== JSON.stringify(this.scope))
         throw new Error('it holds other namespaces or another path');
       const kept = this.#masked(settings);
-      // A caller that expects real values must not take the mask for a password.
-      const isMissing = ({ secret, value }: SourcedSetting): boolean =>
-        this.secrets.reveal === true && secret === true && value === SECRET_MASK;
-      return {
-        revision,
-        settings: kept.filter((each) => !isMissing(each)),
-        ageMs,
-        missingSecrets: kept.filter(isMissing).map(({ key }) => key),
-      };
+      const missing = this.secrets.reveal === true ? kept.filter(isMasked) : [];
+      return { revision, settings: kept, ageMs, missingSecrets: missing.map(({ key }) => key) };
     } catch (error) {
       if (codeOf(error) !== 'ENOENT') this.#warn('ignoring', error);
       return null;

@@ -35,6 +35,9 @@ const SAFE_TEXTS = new WeakMap<object, string>();
 /** What a violation says without the validator's messages; undefined for any other error. */
 export const safeTextOf = (error: unknown): string | undefined => SAFE_TEXTS.get(Object(error));
 
+export const isViolationAt = (error: unknown, path: string): boolean =>
+  error instanceof SchemaViolationError && error.violations.some((each) => each.path === path);
+
 /**
  * Returns the validator's output, with its defaults and conversions.
  * @param key the path of the live object, for the error

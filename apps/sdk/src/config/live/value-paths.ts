@@ -19,7 +19,8 @@ const isLiteral = (value: unknown): boolean =>
 /** Reads a member of an object or of a Map, because class-transformer may turn an object into a Map. */
 function memberOf(parent: unknown, name: string): unknown {
   if (!isLiteral(parent) && types.isMap(parent)) return parent.get(name);
-  return isContainer(parent) && Object.hasOwn(parent, name) ? parent[name] : undefined;
+  // A withheld secret is not enumerable, and throws when it is read.
+  return isContainer(parent) && Object.prototype.propertyIsEnumerable.call(parent, name) ? parent[name] : undefined;
 }
 
 const namesOf = (value: object): readonly string[] =>

@@ -6,7 +6,7 @@ import type { Findings } from './reader.js';
 /** One report for all live objects of an instance. A path is unused only if none of those that read it keeps it. */
 export function mergeFindings(
   all: readonly Findings[],
-): Pick<RequestOf<'rolloutReport'>, 'unused' | 'defaulted' | 'masked' | 'isCut'> {
+): Pick<RequestOf<'rolloutReport'>, 'unused' | 'defaulted' | 'isCut'> {
   const keeps = ({ path, unused, written }: Findings, key: string): boolean =>
     (written === undefined || [key, ...keysAbove(key)].some((each) => written.has(each))) &&
     (isWithin(path, key) || isWithin(key, folderOf(path))) &&
@@ -18,7 +18,6 @@ export function mergeFindings(
   return {
     unused: listed,
     defaulted: fitting(all.flatMap(({ defaulted }) => defaulted)),
-    masked: fitting(all.flatMap(({ masked }) => masked)),
     isCut: listed.length < new Set(unused).size,
   };
 }

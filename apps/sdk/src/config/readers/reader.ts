@@ -24,7 +24,6 @@ export type Findings = {
   readonly isAffected: boolean;
   readonly unused: readonly string[];
   readonly defaulted: readonly string[];
-  readonly masked: readonly string[];
   /** If the candidate spans namespaces: the keys that it writes in this live object's. */
   readonly written?: ReadonlySet<string>;
 };
