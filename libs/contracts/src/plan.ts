@@ -3,7 +3,6 @@ import type { InstanceInfo } from './instance.js';
 /**
  * - `SHADOWED`: part of a written value stays hidden, by keys below it or by a later layer of every instance that reads it.
  * - `ROLLOUT_RUNNING`: the namespace has a roll-out, which this write may have aborted.
- * - `SECRET_DELETED`: the write deletes a secret that it does not name.
  * - `STILL_REJECTED`: an instance rejects stored settings that the request names and leaves as they are.
  * - `UNUSED`: no instance's validator declares or keeps the key.
  * - `DEFAULTED`: after a deletion, or for an invalid value, an instance falls back to a default.
@@ -14,7 +13,6 @@ import type { InstanceInfo } from './instance.js';
 export const WARNING_CODES = [
   'SHADOWED',
   'ROLLOUT_RUNNING',
-  'SECRET_DELETED',
   'STILL_REJECTED',
   'UNUSED',
   'DEFAULTED',
@@ -36,12 +34,8 @@ export type ConfigWarning = {
  * - `STORED_WHOLE`: a schema made an import store a map as one setting.
  * - `REPLACED`: an import replaces the value of another author.
  * - `SPELLING`: a strict import has a `FILE` warning about a value that does not change.
- * - `SECRET_KEPT`: a value given in plain text belongs to a secret, and is not stored as plain text.
- * - `SECRET_UNCHANGED`: an object's field was discarded, and the secret under its key keeps its value.
- * - `SECRET_ENDED`: a secret becomes plain text.
- * - `SECRET_SKIPPED`: an import left out a key that a typo had made of a secret's name and value.
- * - `PLAIN_COPY`, `PLAIN_HISTORY`: a setting, or a past version of it, has a plain value that is named like a secret.
- * - `PLAIN_SECRET`: a new plain setting was a secret before, or copies one of another namespace.
+ * - `SECRET_KEPT`: a new key is encrypted because it is named like a secret, or a secret that the write covers stays as it is.
+ * - `PLAIN_COPY`: a setting, or a past version of it, has a plain value that is named like a secret.
  * - `NOT_RESTORED`: the rollback of a key leaves changed keys below it, such as an object's secret field.
  * - `NOTHING_TO_RESTORE`: the name in a rollback has no setting, and had none at that revision.
  * - `EDIT_BREAKS_SCHEMA`: a sync keeps a hand edit that the file's schema refuses.

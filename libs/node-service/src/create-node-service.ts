@@ -42,6 +42,7 @@ import { WatchOpener } from './watch/watch-opener.js';
 import { EvictionWatches } from './locks/eviction-watches.js';
 import { AesGcmCipher } from './secrets/aes-gcm-cipher.js';
 import { SecretSealer } from './secrets/secret-sealer.js';
+import { concealed } from './secrets/past-secrets.js';
 import { SecretWrites } from './secrets/secret-writes.js';
 import { CLUSTER_IDENTITY } from '@latchkey/state-machine';
 import type { AccessControl } from './auth/access-control.js';
@@ -128,7 +129,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const problems = new ProblemFinder(node, clock, locks, options.longHolds);
   attachCompactor(core);
   const { watches: rollouts, rollCall } = attachRollouts(core, attachLessor(core));
-  const watchHub = attachWatchHub(core, past);
+  const settings = configParts(core, past, parts);
+  const watchHub = attachWatchHub(core, settings.config);
 
   const { identityLimits = DEFAULT_IDENTITY_LIMITS } = options;
   const quotas = new IdentityQuotas(access, reader, identityLimits);
@@ -139,7 +141,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     access,
     reader,
     past,
-    ...configParts(core, past, parts),
+    ...settings,
     locks,
     waits: problems.waits,
     leases,
@@ -351,8 +353,13 @@ function attachLessor({ options, node, access, clock, events, proposer }: Core):
   return lessor;
 }
 
-function attachWatchHub({ node, access, clock }: Core, past: PastValues): WatchHub {
-  const hub = new WatchHub({ clock, reader: node.state.reader, past });
+function attachWatchHub({ node, access, clock }: Core, config: ExecutorParts['config']): WatchHub {
+  const hub = new WatchHub({
+    clock,
+    reader: config.reader,
+    past: config.past,
+    shown: (record) => concealed(config, record),
+  });
   node.state.onApply((result) => hub.applied(result));
   node.state.onReplaced(() => hub.replaced());
   access.onChange(() => hub.accessChanged());

@@ -7,6 +7,7 @@ import { readToml, writeToml } from './formats/toml.js';
 import { readYaml } from './formats/yaml.js';
 import { writeYaml } from './formats/yaml-writer.js';
 import { warnOfClashes, warnOfEscapedPath, warnOfTypeChange } from './import-effects.js';
+import { SecretMarks } from './secret-marks.js';
 import { flatten, isMask, nest, type Settings, type Tree } from './settings-tree.js';
 import { SourceFile } from './source-file.js';
 import { replacedKeys, warnOfKeptFlagFields, warnOfPlainImport } from './split-values.js';
@@ -39,6 +40,8 @@ export type ParsedConfigFile = {
   readonly replacedKeys: readonly string[];
   /** New settings that are one value only because of a schema. Absent if there are none. */
   readonly wholeKeys?: readonly string[];
+  /** The settings that the file lists as secret. Absent if there are none. */
+  readonly markedKeys?: readonly string[];
   readonly warnings: readonly string[];
   /** With `isUnchanged`: the warnings about how a value is spelt that stays as it is. They are not in `warnings`. */
   readonly spellings?: readonly string[];
@@ -93,7 +96,9 @@ export function readConfigFile(
     ? new Map([...current, ...file.samples].filter(([key]) => file.syncedKeys?.has(key) !== true))
     : current;
   const whole = new WholeValues(file, { current: shaping, schemas, prefix, depth: depth ?? Infinity });
-  const settingsOf = (tree: Tree): Settings => {
+  const marks = new SecretMarks(file);
+  const settingsOf = (given: Tree): Settings => {
+    const tree = marks.takeFrom(given);
     const settings = areFlags ? readFlagd(file, tree) : flatten(file, tree, (key, map) => whole.keeps(key, map));
     if (!areFlags) hintAtFlagd(file, name, { tree, settings, current, schemas });
     for (const [key, value] of settings) {
@@ -118,9 +123,11 @@ export function readConfigFile(
   // Clashes do not matter for flags: the OpenFeature provider keeps nested flags apart, and none is read as a variable.
   if (areFlags) warnOfPlainImport(file, settings, kept);
   else warnOfClashes(file, settings, kept);
+  const markedKeys = marks.among(settings, secretKeys);
   return {
     settings,
     replacedKeys: replaced,
+    ...(markedKeys.length > 0 && { markedKeys }),
     ...(isUnchanged === undefined
       ? { warnings: file.warnings() }
       : sortedWarnings(file, settings, { isUnchanged, areFlags })),

@@ -2,6 +2,7 @@ import {
   ConfigFileError,
   readConfigFile,
   SECRET_PLACEHOLDER,
+  withSecretMarks,
   writeConfigFile,
   type ConfigFile,
 } from '@latchkey/config/files';
@@ -15,7 +16,7 @@ import {
 } from '@latchkey/contracts';
 import { schemaProblem, withEdits, type KeptEdits } from './file-schema.js';
 import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
-import { reconcileFields } from './object-fields.js';
+import { reconcileFields, type Import } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
 import { runTogetherKeys, secretFieldKeys } from './similar-names.js';
@@ -49,8 +50,8 @@ export type ImportedSettings = PackedSettings & {
   readonly wholeKeys: readonly string[];
   /** New keys that spell a field of a secret in another way. */
   readonly secretFieldKeys: readonly string[];
-  /** The secrets that a key of the file runs together with a value. Those keys are left out. */
-  readonly skippedSecrets: readonly string[];
+  /** The settings that the file lists as secret. */
+  readonly markedKeys: readonly string[];
   /** For a sync: the keys that would have another name, type or extent in an empty namespace. */
   readonly shapedKeys?: readonly string[];
   /** Why `fileSchema` refuses the `edits`. */
@@ -61,7 +62,7 @@ export type ImportedSettings = PackedSettings & {
 };
 
 /**
- * Reads a file into JSON values. Leaves out the placeholders of secrets that the namespace does not have.
+ * Reads a file into JSON values.
  * @throws ConfigFileError
  */
 export function importSettings(
@@ -74,6 +75,7 @@ export function importSettings(
     settings: given,
     replacedKeys,
     wholeKeys = [],
+    markedKeys = [],
     warnings: fileWarnings,
     spellings = [],
   } = readConfigFile(file, new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])), {
@@ -90,16 +92,10 @@ export function importSettings(
   const warnings = fileWarnings.concat(reconcileFields(compared));
   const imported: { readonly key: string; readonly bytes: Buffer; readonly isSame: boolean }[] = [];
   const isSameValue = equalityFor(file, secretKeys);
-  const missing: string[] = [];
   const differing = { count: 0, bytes: 0 };
-  const skipped = file.format === 'yaml' ? runTogetherKeys(compared, secretKeys) : new Map<string, string>();
+  refuseLostSecrets(compared, secretKeys);
   for (const [key, value] of settings) {
-    if (skipped.has(key)) continue;
     const index = indexes.get(key);
-    if (value === SECRET_PLACEHOLDER && index === undefined) {
-      missing.push(key);
-      continue;
-    }
     const bytes = Buffer.from(JSON.stringify(value));
     const isSame = index !== undefined && isSameValue(key, heldAt(index), value);
     imported.push({ key, bytes, isSame });
@@ -111,7 +107,6 @@ export function importSettings(
     if (differing.bytes > MAX_DIFFERING_BYTES)
       return { tooLarge: `too many bytes of keys and values in one change; the limit is ${MAX_CHANGE_BYTES}` };
   }
-  const masked = `${file.name}: masked secrets were not imported (${missing.length}): ${missing.slice(0, MAX_NAMED_PLACEHOLDERS).join(', ')}`;
   return {
     keys: imported.map(({ key }) => key),
     values: packValues(imported.map(({ bytes }) => bytes)),
@@ -119,13 +114,28 @@ export function importSettings(
     replacedKeys,
     wholeKeys,
     secretFieldKeys: secretFieldKeys(compared, secretKeys),
-    skippedSecrets: [...skipped.values()],
+    markedKeys,
     ...(file.syncedKeys && { shapedKeys: shapedKeys(compared, namespaceSchemas(schemas, cache)) }),
     ...(problem && { editProblem: problem }),
     settingCount: settings.size,
     spellings,
-    warnings: missing.length === 0 ? warnings : [...warnings, masked],
+    warnings,
   };
+}
+
+/** @throws ConfigFileError for a secret that the import could only leave out */
+function refuseLostSecrets(compared: Import, secretKeys: readonly string[]): void {
+  const { file, settings, stored } = compared;
+  const [joined] = file.format === 'yaml' ? runTogetherKeys(compared, secretKeys).values() : [];
+  if (joined !== undefined)
+    throw new ConfigFileError(`${file.name}: the value of ${joined} is a part of its key; write ": " between them`);
+  const missing = [...settings].flatMap(([key, value]) =>
+    value === SECRET_PLACEHOLDER && !stored.has(key) ? key : [],
+  );
+  if (missing.length > 0)
+    throw new ConfigFileError(
+      `${file.name}: the file has only a placeholder for secrets that this namespace lacks (${missing.length}): ${missing.slice(0, MAX_NAMED_PLACEHOLDERS).join(', ')}. Export with --reveal, store them first with --secret, or take them out of the file`,
+    );
 }
 
 /** A secret always counts as changed, or a warning would confirm a guess of it. */
@@ -152,15 +162,18 @@ export function exportSettings({
   settings: { keys, values },
   format,
   names,
+  revealedKeys = [],
 }: {
   readonly settings: PackedSettings;
   readonly format: ConfigFileFormat;
   readonly names?: EnvNames | undefined;
+  readonly revealedKeys?: readonly string[];
 }): Uint8Array {
   const stored = keys.map((key, index) => ({ key, value: valueOf(valueAt(values, index)) }));
   // An env file holds what `config exec` sets.
   const shown = format === 'env' ? withOverriddenFields(stored) : stored;
-  const text = writeConfigFile(new Map(shown.map(({ key, value }) => [key, value])), format, names);
+  const file = writeConfigFile(new Map(shown.map(({ key, value }) => [key, value])), format, names);
+  const text = withSecretMarks(file, format, revealedKeys);
   const byteCount = Buffer.byteLength(text);
   if (byteCount > MAX_EXPORT_BYTES)
     throw new ConfigFileError(

@@ -8,7 +8,7 @@ export {
   type JobOutput,
   type JobResult,
 } from './config-jobs.js';
-export { SECRET_PLACEHOLDER } from '@latchkey/config/files';
+export { SECRET_PLACEHOLDER, SECRETS_MARK } from '@latchkey/config/files';
 export type { ImportedSettings } from './file-jobs.js';
 export type { KeptEdits } from './file-schema.js';
 export type { PrefixSchema } from './namespace-schemas.js';

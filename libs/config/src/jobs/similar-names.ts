@@ -1,4 +1,4 @@
-// The keys of a file that are named like a secret. Frozen, as `SecretNames` is: add no case.
+// The keys of a file that are named like a secret.
 import { SecretNames, spellingOf } from '@latchkey/config/rules';
 import { MAX_KEY_BYTES } from '@latchkey/contracts';
 import { hasFields, type Import } from './object-fields.js';

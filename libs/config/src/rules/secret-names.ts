@@ -1,6 +1,5 @@
 // Which keys and fields are named like a secret. The node, the CLI and the dashboard mask them alike.
-// Frozen (decision 38): this is a guess, and every change to it either masks a value that a program reads, or shows one that was hidden.
-// The table in its test pins it. Add no case; a user says `secret: true`.
+// This is a guess, so it may only hide a value (decision 38). The table in its test pins it.
 
 /** The plain value of a secret, or undefined if it is unknown. */
 export type SecretValueOf = (key: string) => unknown;

@@ -167,7 +167,7 @@ type ImportRequest = InNamespace &
     /** A map whose key has this many segments is one setting. */
     readonly depth?: number;
     readonly prune?: boolean;
-    /** Encrypts every setting of the file. A setting that is secret stays so in any case. */
+    /** Encrypts every setting of the file. Without it, a file that would change a secret is refused, and `prune` leaves secrets. */
     readonly secret?: boolean;
     /** Starts a roll-out instead of writing. */
     readonly rollout?: RolloutPlan;

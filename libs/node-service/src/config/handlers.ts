@@ -1,5 +1,6 @@
 import type {
   ChangeContext,
+  ConfigNote,
   ReviewOptions,
   CONFIG_OPERATIONS,
   OperationName,
@@ -7,13 +8,14 @@ import type {
   ResultOf,
   SYNC_OPERATIONS,
 } from '@latchkey/contracts';
-import { onlyRevision } from '@latchkey/contracts';
+import { onlyRevision, warned } from '@latchkey/contracts';
 import { oneStep, schedulerOf } from '@latchkey/scheduler';
 import { ADMIN_ONLY, prefixRange, queueNeed, type Need, type Outcome } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { withoutRetry } from '../auth/principal.js';
 import type { Handlers, RunCall, RunHandler } from '../requests/handler.js';
 import { keysInUse, reencrypt } from '../secrets/key-rotation.js';
+import { concealed, restorable } from '../secrets/past-secrets.js';
 import { revealSecrets } from '../secrets/reveal.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
@@ -23,11 +25,12 @@ import { exportFile, importFile } from './import-export.js';
 import { applyWrites } from './planner/apply-writes.js';
 import { noteAbout } from './planner/warning-text.js';
 import { applyPlan } from './planner/planned-change.js';
+import { purge } from './purge.js';
 import { rollBackKey } from './roll-back-key.js';
 import { withinNamespace } from './schema-checker.js';
 import { setSchema } from './set-schema.js';
 import { isConditionalChange, isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
-import { differences, snapshotAt } from './snapshots.js';
+import { differences, snapshotAt, type Snapshot } from './snapshots.js';
 import { syncFile } from './sync/stepwise/sync-file.js';
 import { planFolder, syncFolder } from './sync/sync-folder.js';
 import { withRestOfCommits } from './undo/rest-of-commit.js';
@@ -67,7 +70,7 @@ function plannedChange({
 const readsFiles = ({ files }: Pick<RequestOf<'configFolderPlan'>, 'files'>): readonly Need[] =>
   files.flatMap(({ namespace }) => onNamespace(namespace, 'read'));
 
-const historyCut = (outcome: Outcome): ResultOf<'configPurge'> | null =>
+const historyCut = (outcome: Outcome): ResultOf<'configRetention'> | null =>
   outcome.type === 'configChanged' ? { revision: outcome.revision, purged: outcome.count } : null;
 
 const rollBack: RunHandler<'configRollback'>['run'] = async (parts, request, call) => {
@@ -98,15 +101,7 @@ export const CONFIG_HANDLERS = {
     settingsOf: ({ namespace, changes }) => ({ namespace, writes: changes }),
   },
   configApply: { needs: plannedChange, run: limited<'configApply'>(applyWrites) },
-  configPurge: {
-    toCommand: ({ namespace, key = '' }) => ({
-      type: 'configPurge',
-      prefix: settingKey(namespace),
-      name: bytesOfText(key),
-    }),
-    toResult: historyCut,
-    settingsOf: ({ namespace }) => ({ namespace, writes: [], isPurge: true }),
-  },
+  configPurge: { needs: ({ namespace }) => onNamespace(namespace, 'write'), run: purge },
   configRetention: {
     toCommand: ({ namespace, versions }) => ({
       type: 'configRetention',
@@ -195,8 +190,8 @@ function largeRead<Name extends OperationName>(work: Work<Name>): RunHandler<Nam
 async function diff(parts: ConfigParts, request: RequestOf<'configDiff'>): Promise<ResultOf<'configDiff'>> {
   const { revision } = parts.reader;
   const pair = await Promise.all([
-    snapshotAt(parts, request, request.fromRevision),
-    snapshotAt(parts, request, request.toRevision ?? revision),
+    snapshotAt(parts, request, request.fromRevision, concealed),
+    snapshotAt(parts, request, request.toRevision ?? revision, concealed),
   ]);
   const changes = await schedulerOf(parts.clock).run(oneStep(() => differences(...pair)));
   const shown = await schedulerOf(parts.clock).run(maskedChanges(parts, settingKey(request.namespace), changes));
@@ -212,8 +207,15 @@ async function rollBackAll(
   const target = await snapshotAt(parts, request, request.toRevision);
   const { namespace, prefix = '' } = request;
   const names = (key: string): boolean => key.startsWith(prefix);
-  const result = await applyPlan(parts, { request, call, isExact: true, targetOf: () => target, names });
-  if (target.size + result.changes.length > 0) return result;
+  let spared: readonly ConfigNote[] = [];
+  const targetOf = async (current: Snapshot): Promise<Snapshot> => {
+    const restored = await schedulerOf(parts.clock).run(restorable(parts, request, current, target));
+    spared = restored.notes;
+    return restored.target;
+  };
+  const result = await applyPlan(parts, { request, call, isExact: true, targetOf, names });
+  if (target.size + result.changes.length + spared.length > 0)
+    return { ...result, ...warned([], [...(result.notes ?? []), ...spared]) };
   return { ...result, notes: [...(result.notes ?? []), ...noteAbout('NOTHING_TO_RESTORE', [prefix || namespace])] };
 }
 

@@ -4,6 +4,7 @@ import {
   packValues,
   settingJson,
   SECRET_PLACEHOLDER,
+  SECRETS_MARK,
   valueAt,
   type ImportedSettings,
   type KeptEdits,
@@ -29,14 +30,14 @@ import { outputOf } from './job-output.js';
 import { applyPlan, SHOWN_KEY_CHARACTERS } from './planner/planned-change.js';
 import { replacedNotes } from './planner/replaced-values.js';
 import { withinNamespace } from './schema-findings.js';
-import { snapshotAt, type Snapshot } from './snapshots.js';
-import { noteAbout } from './planner/warning-text.js';
+import { differences, snapshotAt, type Snapshot } from './snapshots.js';
+import { firstOf, noteAbout } from './planner/warning-text.js';
 import { FileSecrets } from '../secrets/similar-names/copies-in-file.js';
-import { conflictingFields, discardedBy, refuseWholeConflicts } from '../secrets/conflicting-fields.js';
-import { keepSecrets, keptNotes, nothingKept, type KeptSecrets, type SecretField } from '../secrets/keep-secrets.js';
+import { keepSecrets, keptNotes, nothingKept, type KeptSecrets } from '../secrets/keep-secrets.js';
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
 const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
+const NO_VALUE = /^(null|""|"\$\{.*\}")$/;
 /** A job above these limits counts as large, and is not tried among the quick ones. */
 const MAX_SMALL_FILE_BYTES = 256 * 1024;
 const MAX_SMALL_NAMESPACE_BYTES = 2 * 1024 * 1024;
@@ -51,6 +52,7 @@ export type Import = {
   readonly stored: Snapshot;
   readonly imported: ImportedSettings;
   readonly shapedKeys: ReadonlySet<string>;
+  readonly markedKeys: ReadonlySet<string>;
 };
 
 type Reading = {
@@ -87,24 +89,20 @@ export async function importFile(
   if (prune && stored.size > 0) refuseEmptyFile(name, imported);
   const names = await schedulerOf(parts.clock).run(namesOf(request, imported));
   let kept = nothingKept();
-  let conflicts: readonly SecretField[] = [];
   let secrets = new FileSecrets();
   const targetOf = async (current: Snapshot): Promise<Snapshot> => {
     const planned = await schedulerOf(parts.clock).run(importTarget(parts, parsed, current));
     ({ kept, secrets } = planned);
-    conflicts = await schedulerOf(parts.clock).run(conflictingFields(parts, request.namespace, kept, call.guard.may));
-    refuseWholeConflicts(parsed.request, conflicts);
-    return planned.target;
+    return schedulerOf(parts.clock).run(withSecretsSpared(parsed, current, planned));
   };
   const { warnings = [], ...applied } = await applyPlan(parts, {
     request,
     call,
     isExact: prune,
     targetOf,
-    names: (key) => kept.rewrites.has(key) || names(key),
+    names: (key) => !kept.unchanged.has(key) && names(key),
     mayHoldSecrets: hidesValues,
     fileWarnings: imported.warnings,
-    conflicts: () => (request.strict === true ? conflicts : []),
   });
   const sentences = warnings.map(({ code, message }) => (code === 'FILE' ? message : `${code}: ${message}`));
   const replaced = await schedulerOf(parts.clock).run(replacedNotes(parts, request, { ...applied, call, revision }));
@@ -120,10 +118,39 @@ export async function importFile(
   };
 }
 
+/** A file's value for a secret is often a default, an unexpanded variable or empty. The result is what the import stores. @throws WireError */
+function* withSecretsSpared(
+  { request, imported }: Import,
+  current: Snapshot,
+  { target: planned, kept }: { readonly target: Snapshot; readonly kept: KeptSecrets },
+): Steps<Snapshot> {
+  const [target, refused] = [new Map(planned), new Array<string>()];
+  const isSecretAt = (key: string): boolean => isSecretValue(current.get(key) ?? new Uint8Array());
+  for (const { key, before, after } of differences(current, planned)) {
+    yield;
+    if (request.secret === true) {
+      const given = isSecretAt(key) && after !== null ? imported.keys.indexOf(key) : -1;
+      if (given >= 0 && NO_VALUE.test(Buffer.from(valueAt(imported.values, given)).toString())) refused.push(key);
+    } else if (before !== null && after === null && isSecretAt(key)) {
+      target.set(key, before);
+      kept.unchanged.add(key);
+    } else if (before === null ? kept.touched.has(key) || isBelowSecret(current, key) : isSecretAt(key))
+      refused.push(key);
+  }
+  for (const key of kept.touched) kept.rewrites.delete(key);
+  if (refused.length === 0) return target;
+  const advice =
+    request.secret === true
+      ? 'is empty or an unexpanded variable, and would replace a secret'
+      : 'is a secret, or was one, and the file gives a value for it. Take it out of the file, and use "config set --secret"; or import a file of secrets with --secret (secret: true)';
+  throw wireError('INVALID_ARGUMENT', `${request.fileName ?? 'file'}: ${firstOf(refused)} ${advice}`, {
+    field: 'content',
+  });
+}
+
 export const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly ConfigNote[] => [
   ...noteAbout('STORED_WHOLE', imported.wholeKeys),
   ...keptNotes(kept, imported.secretFieldKeys),
-  ...noteAbout('SECRET_SKIPPED', imported.skippedSecrets),
 ];
 
 /** Reads a file against the settings that decide what its format leaves open. @throws WireError */
@@ -135,7 +162,9 @@ export async function parseFile(
   const { namespace, content: bytes, fileName: name, format, documents, depth, prefix, prune = false } = request;
   const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
   const hidesValues =
-    request.secret === true || parts.reader.configHistory.secretKeys(settingKey(namespace)).length > 0;
+    request.secret === true ||
+    Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(SECRETS_MARK) ||
+    parts.reader.configHistory.secretKeys(settingKey(namespace)).length > 0;
   const result = await parts.jobs.run({
     name: 'importSettings',
     isLarge: isLarge || bytes.length > MAX_SMALL_FILE_BYTES,
@@ -158,7 +187,15 @@ export async function parseFile(
   });
   if ('tooLarge' in imported) throw wireError('TOO_LARGE', `changes: ${imported.tooLarge}`, { field: 'changes' });
   const mayReveal = call.guard.may({ permission: 'reveal', range: prefixRange(settingKey(namespace)) });
-  return { request, mayReveal, hidesValues, stored, imported, shapedKeys: new Set(imported.shapedKeys) };
+  return {
+    request,
+    mayReveal,
+    hidesValues,
+    stored,
+    imported,
+    shapedKeys: new Set(imported.shapedKeys),
+    markedKeys: new Set(imported.markedKeys),
+  };
 }
 
 /** Refuses to prune with an empty file, which is more often a failed export than a wish to delete everything. */
@@ -237,7 +274,7 @@ export function* importTarget(
   current: Snapshot,
 ): Steps<{ readonly target: Snapshot; readonly kept: KeptSecrets; readonly secrets: FileSecrets }> {
   const { namespace } = from.request;
-  const writes: { readonly key: string; readonly value: Uint8Array; readonly isPlaceholder?: true }[] = [];
+  const writes: { readonly key: string; readonly value: Uint8Array }[] = [];
   const [target, secrets] = [new Map<string, Uint8Array>(), new FileSecrets()];
   if (from.request.prune !== true) yield* eachInSteps(current, ([key, value]) => target.set(key, value));
   yield* eachInSteps(from.imported.replacedKeys, (key) => target.delete(key));
@@ -248,22 +285,18 @@ export function* importTarget(
     if (value !== undefined && !PLACEHOLDER_JSON.equals(plain)) {
       writes.push({ key, value });
       if (isSecretValue(value)) secrets.add(key, plain);
-    } else if (value !== undefined && isSecretValue(value)) writes.push({ key, value, isPlaceholder: true });
+    }
     yield;
   }
-  const discards = discardedBy(from.request);
-  const given = writes.map((write) => ({ ...write, discards }));
-  const kept = yield* keepSecrets(parts, settingKey(namespace), given, (key) => !target.has(key));
-  for (const key of kept.separated) {
-    const held = current.get(key);
-    if (held !== undefined && !target.has(key)) target.set(key, held);
-  }
+  const kept = yield* keepSecrets(parts, settingKey(namespace), writes);
   for (const { key, value, secret } of kept.rewrites.values()) if (secret) secrets.add(key, value);
   for (const { key, value } of secrets.isEmpty ? [] : writes) {
     if (!current.has(key) && secrets.isTwin(key, value)) kept.rewrites.set(key, { key, value, secret: true });
     yield;
   }
   for (const { key, value, secret } of kept.rewrites.values()) {
+    // Its write is refused, unless a sync leaves the key alone.
+    if (kept.touched.has(key) && !current.has(key) && target.has(key)) continue;
     const [held, wholeKey] = [current.get(key), settingKey(namespace, key)];
     const plain = secret && from.mayReveal && held !== undefined ? parts.sealer.open(wholeKey, held) : held;
     const isSame = plain instanceof Uint8Array && isSameJson(settingJson(plain), settingJson(value));
@@ -277,7 +310,7 @@ export function* importTarget(
 /** What to store for one setting of a file; undefined for nothing. @throws WireError */
 function importedValue(
   { sealer }: ConfigParts,
-  { request, mayReveal, stored, imported }: Import,
+  { request, mayReveal, stored, imported, markedKeys }: Import,
   current: Snapshot,
   { key, index }: { readonly key: string; readonly index: number },
 ): Uint8Array | undefined {
@@ -285,14 +318,13 @@ function importedValue(
   const plain = valueAt(imported.values, index);
   const sealed = (): Uint8Array => sealer.seal(settingKey(request.namespace, key), plain);
   if (PLACEHOLDER_JSON.equals(plain)) return held;
+  const isSecret = request.secret === true || markedKeys.has(key);
   if (held === undefined)
-    return request.secret === true || isBelowSecret(current, key) || imported.secretFieldKeys.includes(key)
-      ? sealed()
-      : plain;
+    return isSecret || isBelowSecret(current, key) || imported.secretFieldKeys.includes(key) ? sealed() : plain;
   const isSame = imported.isSame[index] === 1 && Buffer.compare(held, stored.get(key) ?? held) === 0;
   // "No change" would confirm a guess to a caller who may not see the secret.
   if (isSecretValue(held)) return MASK_JSON.equals(plain) || (mayReveal && isSame) ? held : sealed();
-  if (request.secret === true) return sealed();
+  if (isSecret) return sealed();
   return isSame ? held : plain;
 }
 
@@ -323,10 +355,12 @@ export async function exportFile(
     if (plain instanceof WireError) throw plain;
     return plain;
   };
+  const { isLarge, secretKeys } = await schedulerOf(parts.clock).run(surveyOf(stored));
+  const revealedKeys = reveal === true ? secretKeys : [];
   const result = await parts.jobs.run({
     name: 'exportSettings',
-    isLarge: (await schedulerOf(parts.clock).run(surveyOf(stored))).isLarge,
-    input: async () => ({ settings: await packed(parts, stored, secretOf), format, names }),
+    isLarge,
+    input: async () => ({ settings: await packed(parts, stored, secretOf), format, names, revealedKeys }),
   });
   const file = outputOf(result, {
     field: 'format',

@@ -25,7 +25,7 @@ import { isConditionalSetting, settingCommandOf, settingResult } from './set-set
 import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
 import type { RunCall } from '../requests/handler.js';
-import { SecretKeys } from '../secrets/secret-fields.js';
+import { restorable } from '../secrets/past-secrets.js';
 
 /**
  * Writes what one setting was at a revision as a new version, or deletes it if it did not exist then. Unlike the rollback of a
@@ -57,20 +57,19 @@ export async function rollBackKey(
       : past.with([record], (valueOf) => new Map([[request.key, valueOf(record).value]]));
   };
   const { revision } = reader;
-  const [target, current] = await Promise.all([valueAt(targetRevision), valueAt(revision)]);
-  const value = target.get(request.key) ?? null;
+  const [earlier, current] = await Promise.all([valueAt(targetRevision), valueAt(revision)]);
+  const { target, notes: spared } = await schedulerOf(parts.clock).share(restorable(parts, request, current, earlier));
+  const [value, plain] = [target.get(request.key) ?? null, earlier.get(request.key)];
+  // Encrypted on its way to the log, so that a repeat is recognised.
+  const isSealed = value !== null && plain !== undefined && isSecretValue(value) && !isSecretValue(plain);
   if (value === null && mustExist)
     throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${targetRevision}`);
   const notes = await schedulerOf(parts.clock).share(rollbackNotes(reader, request, target.size + current.size === 0));
   const write = {
     ...fields,
     value,
-    ...(rollout !== undefined ||
-    check === true ||
-    needsChange(reader, key, origin) ||
-    (await overlapsSecret(parts, request))
-      ? { secret: false }
-      : {}),
+    ...(rollout !== undefined || check === true || needsChange(reader, key, origin) ? { secret: false } : {}),
+    ...(isSealed && { value: plain, secret: true }),
   };
   const checked = parseRequest({ ...write, op: 'configSet' }, parts.limits);
   if (checked instanceof InvalidRequest) throw new WireError(checked.body);
@@ -92,7 +91,16 @@ export async function rollBackKey(
     ...(changes.length === 0 ? { writes: [], kept: writes } : { writes }),
   };
   const names = (name: string): boolean => name === request.key;
-  const submission = { request, call, settings, changes, notes, command: submitted, store, names };
+  const submission = {
+    request,
+    call,
+    settings,
+    changes,
+    notes: [...notes, ...spared],
+    command: submitted,
+    store,
+    names,
+  };
   return untilUndisturbed(() => submit(parts, submission));
 }
 
@@ -130,18 +138,6 @@ function needsChange(reader: StateReader, key: Key, origin: CommandOrigin): bool
   // The version may be from before the setting became a secret. Decided by the history, so that a repeat is the same command.
   const values = [reader.get(key), ...reader.configHistory.versions(key)].flatMap((version) => version?.value ?? []);
   return values.some(isSecretValue);
-}
-
-/**
- * Whether a secret lies above or below the key. A plain write would then take an old field for a new value of the
- * secret.
- */
-async function overlapsSecret(
-  { reader, clock }: ConfigParts,
-  { namespace, key }: { readonly namespace: string; readonly key: string },
-): Promise<boolean> {
-  const secrets = new SecretKeys(reader, settingKey(namespace));
-  return secrets.above(key).length > 0 || (await schedulerOf(clock).share(secrets.below(key))).size > 0;
 }
 
 async function commitWrite(

@@ -7,6 +7,7 @@ import {
   revision as toRevision,
   type Key,
   type KeyRange,
+  type KeyRecord,
   type PastRecord,
   type StateReader,
 } from '@latchkey/state-machine';
@@ -27,13 +28,15 @@ export type Snapshot = ReadonlyMap<string, Uint8Array>;
 
 /** The settings as of a revision, or an error: never a part of them. @throws WireError COMPACTED, FUTURE_REVISION, TOO_LARGE */
 export async function snapshotAt(
-  { reader, past, clock }: ConfigParts,
+  parts: ConfigParts,
   scope: Scope,
   revision: number,
+  shown = (_: ConfigParts, record: KeyRecord): KeyRecord => record,
 ): Promise<Snapshot> {
+  const { reader, past, clock } = parts;
   const scheduler = schedulerOf(clock);
   return andThen(scheduler.run(recordsAt(reader, scope, revision)), (records) =>
-    past.with(records, (valueOf) => scheduler.run(snapshotOf(records, valueOf))),
+    past.with(records, (valueOf) => scheduler.run(snapshotOf(records, (record) => shown(parts, valueOf(record))))),
   );
 }
 

@@ -20,7 +20,7 @@ import { withinNamespace, type SchemaFindings } from './schema-findings.js';
 import type { SessionOrder } from './session-order.js';
 import type { SecretWrites } from '../secrets/secret-writes.js';
 import { changeCommandOf } from './config-command.js';
-import { outcomeAsSent } from '../secrets/secret-puts.js';
+import { sweepsSettings } from '../secrets/secret-puts.js';
 
 type Parts = {
   readonly proposer: Proposer;
@@ -47,7 +47,7 @@ const NO_CHANGE = changeCommandOf({ namespace: '', changes: [] });
  */
 function withheld(command: Command | undefined): ValueCommand {
   const [first] = command === undefined ? [] : settingValuesOf(command);
-  return { ...NO_CHANGE, prefix: first?.key ?? NO_CHANGE.prefix };
+  return { ...NO_CHANGE, prefix: first?.key ?? (command?.type === 'delete' ? command.range.start : NO_CHANGE.prefix) };
 }
 
 const writesSettings = (command: Command): command is ValueCommand =>
@@ -77,7 +77,8 @@ export class ValidatingProposer {
     origin: CommandOrigin = NO_ORIGIN,
     options?: ProposeOptions,
   ): Promise<BatchResult> {
-    if (commands.some(writesSettings)) return this.attempt(commands, origin, MAX_ATTEMPTS);
+    if (commands.some(writesSettings) || commands.some(sweepsSettings))
+      return this.attempt(commands, origin, MAX_ATTEMPTS);
     return origin.type === 'session' && this.order.isHeld(origin.leaseId)
       ? this.order.inTurn(origin.leaseId, null, () => this.proposer.propose(commands, origin, options))
       : this.proposer.propose(commands, origin, options);
@@ -123,9 +124,7 @@ export class ValidatingProposer {
     const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>
       outcome.type === 'refused'
         ? { ...outcome, error: this.explain(outcome, prepared[index], checks[index]) }
-        : outcome.type === 'transaction'
-          ? outcomeAsSent(commands[index], outcome)
-          : outcome,
+        : outcome,
     );
     const isStale = outcomes.map((outcome) => outcome.type === 'refused' && outcome.code === 'SCHEMA_CHANGED');
     if (attemptsLeft === 1 || !isStale.includes(true)) return { ...result, outcomes };

@@ -3,6 +3,7 @@ import type { Steps } from '@latchkey/scheduler';
 import { pastValueBytes, revision, type PastRecord, type StateReader } from '@latchkey/state-machine';
 import { heldVersions } from '../config/setting-history.js';
 import type { HandlerParts, Result } from '../requests/handler.js';
+import { concealed } from '../secrets/past-secrets.js';
 import { keyOfText, rangeOfWire } from '../wire/key-text.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { wireRecord } from '../wire/wire-record.js';
@@ -16,15 +17,15 @@ export const MAX_RANGE_BYTES = 3 * 1024 * 1024;
 const RECORD_OVERHEAD_BYTES = 128;
 
 /** Reads a key. Returns a promise if an old value has to be read from the store first. */
-export function readKey({ reader, past }: HandlerParts, request: GetRequest): Result<'get'> {
+export function readKey({ reader, past, config }: HandlerParts, request: GetRequest): Result<'get'> {
   const record = recordAt(reader, request.key, request.revision);
   const now = reader.revision;
   if (record === null) return { revision: now, record };
-  return past.with([record], (valueOf) => ({ revision: now, record: wireRecord(valueOf(record)) }));
+  return past.with([record], (valueOf) => ({ revision: now, record: wireRecord(concealed(config, valueOf(record))) }));
 }
 
 export function readHistory(
-  { reader, past }: HandlerParts,
+  { reader, past, config }: HandlerParts,
   { key, beforeRevision = Infinity }: HistoryRequest,
 ): Result<'history'> {
   const now = reader.revision;
@@ -37,7 +38,7 @@ export function readHistory(
       revision: now,
       versions: versions.map(({ record, ...version }) => ({
         ...version,
-        record: record === null ? null : wireRecord(valueOf(record)),
+        record: record === null ? null : wireRecord(concealed(config, valueOf(record))),
       })),
       more: versions.length < held.length,
     }),
@@ -54,7 +55,7 @@ function asRetryable(error: unknown): never {
   throw isCompacted ? wireError('UNAVAILABLE', 'the history was compacted while it was being read') : error;
 }
 
-export function* readRange({ reader, past }: HandlerParts, request: RangeRequest): Steps<Result<'range'>> {
+export function* readRange({ reader, past, config }: HandlerParts, request: RangeRequest): Steps<Result<'range'>> {
   const asked = request.limit ?? 0;
   const limit = asked === 0 ? MAX_RANGE_RECORDS : Math.min(asked, MAX_RANGE_RECORDS);
   const range = rangeOfWire(request.range);
@@ -70,7 +71,7 @@ export function* readRange({ reader, past }: HandlerParts, request: RangeRequest
   const more = found.more || fitting.length < records.length;
   return past.with(fitting, (valueOf) => ({
     revision: now,
-    records: fitting.map((record) => wireRecord(valueOf(record))),
+    records: fitting.map((record) => wireRecord(concealed(config, valueOf(record)))),
     count,
     more,
   }));

@@ -37,9 +37,3 @@ export function* maskedChanges(
   }
   return masked;
 }
-
-/** The secrets that become plain text. Both sides are masked, so a diff does not show this. */
-export const endedSecrets = (changes: readonly WireDifference[]): readonly string[] =>
-  changes
-    .filter(({ before, after }) => isSecretSide(before) && after !== null && !isSecretSide(after))
-    .map(({ key }) => key);

@@ -2,8 +2,9 @@
 import { keysAbove } from '@latchkey/config/jobs';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, MAX_KEY_BYTES, type KeyRecord, type StateReader } from '@latchkey/state-machine';
-import { currentKeys } from '../kv/pages.js';
+import { keysWithHistory } from '../kv/pages.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
+import { WireError } from '../wire/wire-error.js';
 import type { SecretSealer } from './secret-sealer.js';
 
 export type SecretParts = { readonly reader: StateReader; readonly sealer: SecretSealer };
@@ -43,12 +44,12 @@ export function fieldsAt(key: string, value: unknown, keys: ReadonlySet<string>)
   return within(key, value);
 }
 
-/** The secrets under a prefix: those that are stored, and those of one request. */
+/** The secrets under a prefix: those that are stored, those that were deleted as secrets, and those of one request. */
 export class SecretKeys {
   private readonly requestedBelow = new Map<string, string[]>();
 
   constructor(
-    private readonly reader: StateReader,
+    private readonly parts: SecretParts,
     readonly prefix: string,
     requested: Iterable<string> = [],
   ) {
@@ -65,18 +66,9 @@ export class SecretKeys {
     return this.recordAt(key)?.value;
   }
 
-  /** Infinity if the key does not exist yet. */
-  createRevisionOf(key: string): number {
-    return this.recordAt(key)?.createRevision ?? Infinity;
-  }
-
-  /** When a stored secret was first created, as far as its history goes. Deleting and restoring it does not change that. */
-  firstRevisionOf(secret: string): number {
-    return (
-      this.reader.configHistory
-        .versions(toKey(this.wholeKey(secret)))
-        .find(({ value }) => value !== null && isSecretValue(value))?.createRevision ?? this.createRevisionOf(secret)
-    );
+  /** The revision at which a secret was last written. */
+  lastRevisionOf(secret: string): number {
+    return this.lastSecretAt(secret)?.modRevision ?? 0;
   }
 
   isStored(key: string): boolean {
@@ -84,22 +76,41 @@ export class SecretKeys {
     return value !== undefined && isSecretValue(value);
   }
 
-  above(key: string): readonly string[] {
-    return keysAbove(key).filter((each) => this.isStored(each));
+  /**
+   * The secret at a key, or the one above that has it as a field. A key that is stored in plain text belongs to none. A secret
+   * that this node cannot decrypt may have any field.
+   */
+  holderOf(key: string): string | undefined {
+    if (this.valueAt(key) !== undefined) return this.isStored(key) ? key : undefined;
+    return [key, ...keysAbove(key)].find((each) => {
+      const secret = this.lastSecretAt(each)?.value;
+      if (secret === undefined || each === key) return secret !== undefined;
+      const plain = this.parts.sealer.open(this.wholeKey(each), secret);
+      return plain instanceof WireError || fieldsAt(each, parsedObject(plain), new Set([key])).length > 0;
+    });
   }
 
   *below(key: string): Steps<ReadonlySet<string>> {
     const found = new Set(this.requestedBelow.get(key));
-    for (const whole of currentKeys(this.reader, this.wholeKey(`${key}/`))) {
+    for (const whole of keysWithHistory(this.parts.reader, this.wholeKey(`${key}/`))) {
       const name = textOfBytes(whole.slice(this.prefix.length));
-      if (this.isStored(name)) found.add(name);
+      if (this.lastSecretAt(name) !== undefined) found.add(name);
       yield;
     }
     return found;
   }
 
+  /** The key's last value, if that is a secret. */
+  private lastSecretAt(key: string): { readonly value: Uint8Array; readonly modRevision: number } | undefined {
+    const whole = this.wholeKey(key);
+    if (whole.length > MAX_KEY_BYTES) return undefined;
+    const { value, modRevision = 0 } =
+      this.recordAt(key) ?? this.parts.reader.configHistory.versions(toKey(whole)).findLast((each) => each.value) ?? {};
+    return value && isSecretValue(value) ? { value, modRevision } : undefined;
+  }
+
   private recordAt(key: string): KeyRecord | null {
     const whole = this.wholeKey(key);
-    return whole.length > MAX_KEY_BYTES ? null : this.reader.get(toKey(whole));
+    return whole.length > MAX_KEY_BYTES ? null : this.parts.reader.get(toKey(whole));
   }
 }

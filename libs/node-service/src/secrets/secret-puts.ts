@@ -3,23 +3,23 @@ import type { Steps } from '@latchkey/scheduler';
 import {
   CONFIG_PREFIX,
   isSingleKey,
-  key as toKey,
+  contains,
   type Command,
   type Comparison,
+  type KeyRange,
   type Operation,
-  type Outcome,
 } from '@latchkey/state-machine';
-import { bytesOfText, textOfBytes } from '../wire/key-text.js';
-import { keepSecrets } from './keep-secrets.js';
+import { textOfBytes } from '../wire/key-text.js';
+import { wireError } from '../wire/wire-error.js';
+import { keepSecrets, refuseTouched } from './keep-secrets.js';
 import type { SecretParts } from './secret-fields.js';
 
 type Write = Extract<Operation, Command>;
-type Written = Extract<Outcome, { readonly type: 'put' | 'transaction' }>;
 /** What the enclosing branches of a transaction say: the settings that they delete by name, and the keys that they require not to exist. */
 type Branch = { readonly deleted: readonly string[]; readonly absent: readonly string[] };
 
 /**
- * A put that must also write secrets becomes a transaction that starts with it. Returns the same object if nothing changes.
+ * Returns the same object if nothing changes.
  * @param requestId makes every attempt of a request the same command
  * @throws WireError
  */
@@ -42,9 +42,10 @@ export function* withSecretPuts(
     const { length } = operation.success;
     return { ...operation, success: all.slice(0, length), failure: all.slice(length) };
   }
+  if (operation.type === 'delete' && sweepsSettings(operation)) refuseSweep(parts, operation.range);
   if (operation.type !== 'put' || operation.keepValue || !operation.key.startsWith(CONFIG_PREFIX)) return operation;
   const name = textOfBytes(operation.key.slice(CONFIG_PREFIX.length));
-  const { rewrites } = yield* keepSecrets(parts, CONFIG_PREFIX, [
+  const kept = yield* keepSecrets(parts, CONFIG_PREFIX, [
     {
       key: name,
       value: operation.value,
@@ -52,23 +53,24 @@ export function* withSecretPuts(
     },
     ...deleted.map((key) => ({ key, value: null })),
   ]);
-  // The secret would outlive the lease, or end with it. Such an object is stored as given, and its result has a note.
-  const isLeased = operation.leaseId !== null || (operation.keepLease && isOnLease(parts, operation.key));
-  if (isLeased && rewrites.get(name)?.secret !== true) return operation;
-  let own = operation;
-  const added: Operation[] = [];
-  for (const rewrite of rewrites.values()) {
-    const key = toKey(CONFIG_PREFIX + bytesOfText(rewrite.key));
-    const value = rewrite.secret ? parts.sealer.seal(key, rewrite.value, requestId) : rewrite.value;
-    if (key === operation.key) own = { ...operation, value };
-    else added.push({ ...operation, key, value, keepLease: false, expectedModRevision: null, wantPrevious: false });
-    yield;
-  }
-  return added.length === 0 ? own : { type: 'transaction', comparisons: [], success: [own, ...added], failure: [] };
+  refuseTouched(kept);
+  const { value, secret } = kept.rewrites.get(name) ?? {};
+  if (value === undefined) return operation;
+  return { ...operation, value: secret ? parts.sealer.seal(operation.key, value, requestId) : value };
 }
 
-export const isOnLease = ({ reader }: SecretParts, key: string): boolean =>
-  (reader.get(toKey(key))?.leaseId ?? null) !== null;
+/** Whether a command may delete settings without naming them. */
+export const sweepsSettings = (command: Command | Operation): boolean =>
+  command.type === 'transaction'
+    ? command.success.some(sweepsSettings) || command.failure.some(sweepsSettings)
+    : command.type === 'delete' && command.range.start.startsWith(CONFIG_PREFIX) && !isSingleKey(command.range);
+
+function refuseSweep({ reader }: SecretParts, range: KeyRange): void {
+  if (reader.configHistory.allSecretKeys(Infinity).some((key) => contains(range, key)))
+    throw wireError('INVALID_ARGUMENT', 'the range includes a secret; delete each secret by its key first', {
+      field: 'range',
+    });
+}
 
 const deletedSetting = (operation: Operation): readonly string[] =>
   operation.type === 'delete' && isSingleKey(operation.range) && operation.range.start.startsWith(CONFIG_PREFIX)
@@ -80,22 +82,4 @@ function absentKey({ range, result, operand }: Comparison, outcome: boolean): re
   const holdsIfAbsent = result === 'equal' || result === 'less';
   const testsExistence = isSingleKey(range) && operand === (result === 'less' ? 1 : 0);
   return testsExistence && holdsIfAbsent === outcome ? [range.start] : [];
-}
-
-/** Turns the outcome of such a transaction back into that of the put which the client sent. */
-export function outcomeAsSent(sent: Command | Operation | undefined, outcome: Written): Written {
-  if (outcome.type !== 'transaction') return outcome;
-  const { responses, succeeded } = outcome;
-  if (sent?.type === 'transaction') {
-    const branch = succeeded ? sent.success : sent.failure;
-    return {
-      ...outcome,
-      responses: responses.map((each, index) =>
-        each.type === 'transaction' ? outcomeAsSent(branch[index], each) : each,
-      ),
-    };
-  }
-  const isSetting = sent?.type === 'put' && sent.key.startsWith(CONFIG_PREFIX);
-  const isSplit = isSetting && responses.length > 1 && responses.every(({ type }) => type === 'put');
-  return isSplit && responses[0]?.type === 'put' ? responses[0] : outcome;
 }

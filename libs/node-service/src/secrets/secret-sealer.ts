@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { SECRET_MASK } from '@latchkey/contracts';
-import { CONFIG_PREFIX, isSecretValue, SECRET_MARKER } from '@latchkey/state-machine';
+import { CONFIG_PREFIX, isSecretValue, SECRET_MARKER, type KeyRecord } from '@latchkey/state-machine';
 import type { SecretCipher } from '../ports/secret-cipher.js';
 import type { KnownProcess, Standbys } from '../standby/standbys.js';
 import { textOfBytes } from '../wire/key-text.js';
@@ -60,11 +60,13 @@ export class SecretSealer {
         `${settingPath(key)}: ${SECRET_MASK} is the mask of a secret, not its value`,
         { field: 'value' },
       );
-    const keyId = this.activeKeyId();
     this.refuseToSplitKeys();
-    return Buffer.from(
-      headerOf(keyId) + this.cipher.encrypt(plain, contextOf(keyId, key), requestId).toString('base64url'),
-    );
+    return this.encrypt(key, plain, requestId);
+  }
+
+  /** Encrypts a plain version for a reader. Every read gives the same bytes, so that a diff finds no change in it. */
+  sealPast({ key, value, modRevision }: KeyRecord): Uint8Array {
+    return this.encrypt(key, value, `revision ${modRevision}`);
   }
 
   /** Decrypts a secret. It returns an error instead of throwing, because most callers go on with other secrets. */
@@ -93,6 +95,13 @@ export class SecretSealer {
     const hash = createHash('sha256');
     for (const part of parts) hash.update(`${part.length}:`).update(part);
     return this.keyIds.length === 0 ? hash.digest('hex') : this.cipher.fingerprint(hash.digest());
+  }
+
+  private encrypt(key: string, plain: Uint8Array, requestId?: string): Uint8Array {
+    const keyId = this.activeKeyId();
+    return Buffer.from(
+      headerOf(keyId) + this.cipher.encrypt(plain, contextOf(keyId, key), requestId).toString('base64url'),
+    );
   }
 
   /** After such a write, each of the two processes would lack a key, and the right one would never take over again. */

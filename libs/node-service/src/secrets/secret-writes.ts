@@ -15,8 +15,8 @@ import {
 } from '@latchkey/state-machine';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingPath, type SecretSealer } from './secret-sealer.js';
-import { bytesOfText, textOfBytes } from '../wire/key-text.js';
-import { keepSecrets } from './keep-secrets.js';
+import { textOfBytes } from '../wire/key-text.js';
+import { keepSecrets, refuseTouched } from './keep-secrets.js';
 import { withSecretPuts } from './secret-puts.js';
 
 type PendingWrite = ChangeCommand['writes'][number] & { readonly plainSecret?: Uint8Array };
@@ -59,7 +59,6 @@ export class SecretWrites {
   }
 
   private *prepareOne(command: Command, origin: CommandOrigin): Steps<Command | WireError> {
-    if (this.isSyncWithoutSecrets(command)) return command;
     try {
       yield* this.checkCiphertexts(command);
       const kept = yield* this.withSecretsKept(command, origin);
@@ -73,23 +72,13 @@ export class SecretWrites {
     }
   }
 
-  /** The planner of a sync has applied these rules already, and only a secret that has come since could add to that. */
-  private isSyncWithoutSecrets(command: Command): boolean {
-    if (command.type !== 'syncCommit' && command.type !== 'syncStep' && command.type !== 'syncPlan') return false;
-    const { prefix, writes } = command;
-    const folders = new Set(
-      prefix === CONFIG_PREFIX ? writes.map(({ name }) => name.slice(0, name.indexOf('/') + 1)) : [''],
-    );
-    return [...folders].every((folder) => this.reader.configHistory.secretKeys(prefix + folder).length === 0);
-  }
-
   /**
-   * Rewrites a command that would store a secret in plain text, as a field of an object or as a key below a secret
-   * object. Returns any other command unchanged.
+   * Encrypts a new key that is named like a secret, and takes the fields of secrets out of objects.
+   * @throws WireError if a plain write gives a value for a secret
    */
   private *withSecretsKept(command: Command, origin: CommandOrigin): Steps<Command> {
     const parts = { reader: this.reader, sealer: this.sealer };
-    if (command.type === 'put' || command.type === 'transaction') {
+    if (command.type === 'put' || command.type === 'delete' || command.type === 'transaction') {
       const requestId = origin.type === 'idempotencyKey' ? `${origin.credential}\n${origin.idempotencyKey}` : undefined;
       return yield* withSecretPuts(parts, command, requestId);
     }
@@ -103,21 +92,14 @@ export class SecretWrites {
         secret: plainSecret !== undefined || (replacesSecret === true ? false : undefined),
       }),
     );
-    const { rewrites } = yield* keepSecrets(parts, CONFIG_PREFIX, given);
-    if (rewrites.size === 0) return command;
-    const writes = new Map(command.writes.map((write) => [write.name, write]));
-    if (writes.size < given.length)
-      throw wireError('INVALID_ARGUMENT', 'changes: a key is given twice', { field: 'changes' });
-    for (const { key, value, secret } of rewrites.values()) {
-      const name = (CONFIG_PREFIX + bytesOfText(key)).slice(prefix.length);
-      writes.set(name, {
-        name,
-        expectedModRevision: null,
-        ...writes.get(name),
-        ...(secret ? pendingSecret(value) : { value }),
-      });
-    }
-    return { ...command, writes: [...writes.values()] };
+    const kept = yield* keepSecrets(parts, CONFIG_PREFIX, given);
+    refuseTouched(kept);
+    if (kept.rewrites.size === 0) return command;
+    const writes = command.writes.map((write, index) => {
+      const { value, secret } = kept.rewrites.get(given[index]?.key ?? '') ?? {};
+      return value === undefined ? write : { ...write, ...(secret ? pendingSecret(value) : { value }) };
+    });
+    return { ...command, writes };
   }
 
   /**

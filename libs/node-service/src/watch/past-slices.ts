@@ -9,6 +9,7 @@ import {
 } from '@latchkey/state-machine';
 import { EventBatch } from './event-batch.js';
 import { groupId } from './live-watches.js';
+import type { ValueOf } from '../history/past-values.js';
 import { eventMessages, type MatchedRevision, type SharedMessage } from './shared-message.js';
 import type { Watch } from './watch.js';
 
@@ -37,7 +38,10 @@ export class PastSlices {
   private lastFound: Found | null = null;
   private lastSlice: { readonly key: string; readonly slice: Slice } | null = null;
 
-  constructor(private readonly reader: Pick<StateReader, 'eventSteps' | 'revision'>) {}
+  constructor(
+    private readonly reader: Pick<StateReader, 'eventSteps' | 'revision'>,
+    private readonly shown: ValueOf,
+  ) {}
 
   *next(watch: Watch): Steps<Slice | Refusal> {
     const key = sliceKey(watch);
@@ -52,7 +56,7 @@ export class PastSlices {
       found = { cursor, batch: yield* EventBatch.of(revisions), lastRevision: revisions.at(-1)?.revision ?? reached };
       this.lastFound = found;
     }
-    const slice = yield* sliceFor(watch, found);
+    const slice = yield* sliceFor(watch, found, this.shown);
     if (slice.matched.length > 0) this.lastSlice = { key, slice };
     return slice;
   }
@@ -64,7 +68,7 @@ export class PastSlices {
   }
 }
 
-function* sliceFor({ range, withPrevious }: Watch, found: Found): Steps<Slice> {
+function* sliceFor({ range, withPrevious }: Watch, found: Found, valueOf: ValueOf): Steps<Slice> {
   const matched: MatchedRevision[] = [];
   const cold: PastRecord[] = [];
   let { lastRevision } = found;
@@ -90,6 +94,6 @@ function* sliceFor({ range, withPrevious }: Watch, found: Found): Steps<Slice> {
     matched,
     lastRevision,
     cold,
-    messages: cold.length > 0 ? null : yield* eventMessages(matched, withPrevious),
+    messages: cold.length > 0 ? null : yield* eventMessages(matched, withPrevious, valueOf),
   };
 }

@@ -5,11 +5,12 @@ import {
   pastValueBytes,
   type ApplyResult,
   type KeyRange,
+  type KeyRecord,
   type RevisionEvents,
   type StateReader,
 } from '@latchkey/state-machine';
 import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
-import type { PastValues, ValueOf } from '../history/past-values.js';
+import { valueAtHand, type PastValues, type ValueOf } from '../history/past-values.js';
 import { AccessChecks } from './access-checks.js';
 import { Delivery } from './delivery.js';
 import { EventBatch } from './event-batch.js';
@@ -22,6 +23,8 @@ export type WatchHubOptions = {
   readonly clock: Clock;
   readonly reader: Pick<StateReader, 'revision' | 'revisionAgo' | 'compactRevision' | 'eventSteps'>;
   readonly past: Pick<PastValues, 'with'>;
+  /** What a watcher gets of a record. */
+  readonly shown?: (record: KeyRecord) => KeyRecord;
 };
 
 export type NewWatch = Pick<Watch, 'denial' | 'onRemoved'> & {
@@ -73,13 +76,15 @@ export class WatchHub {
   private readonly scheduler: Scheduler;
   private housekeeping: Timer | null = null;
   private count = 0;
+  private readonly shown = (record: KeyRecord): KeyRecord => this.options.shown?.(record) ?? record;
+  private readonly shownAtHand: ValueOf = (record) => this.shown(valueAtHand(record));
 
   constructor(private readonly options: WatchHubOptions) {
     this.delivery = new Delivery(options.clock, {
       end: (watch, error) => this.end(watch, error),
       onRoom: () => this.schedulePump(),
     });
-    this.slices = new PastSlices(options.reader);
+    this.slices = new PastSlices(options.reader, this.shownAtHand);
     this.scheduler = schedulerOf(options.clock);
     this.access = new AccessChecks(this.scheduler, (watch) => this.endIfDenied(watch));
   }
@@ -218,7 +223,8 @@ export class WatchHub {
       if (start < 0 || !group.watches.has(watch)) continue;
       const isLive = (): boolean => this.access.allows(watch) && group.watches.has(watch);
       if (watch.sink.isWritable) {
-        const messages = shared.get(start) ?? (yield* eventMessages(matched.slice(start), group.withPrevious));
+        const messages =
+          shared.get(start) ?? (yield* eventMessages(matched.slice(start), group.withPrevious, this.shownAtHand));
         shared.set(start, messages);
         const isDelivered = yield* this.delivery.deliverAll(watch, messages, isLive);
         yield 1;
@@ -296,7 +302,8 @@ export class WatchHub {
   }
 
   private *giveRead(watch: Watch, slice: Slice, valueOf: ValueOf): Steps {
-    yield* this.give(watch, slice, yield* eventMessages(slice.matched, watch.withPrevious, valueOf));
+    const shown: ValueOf = (record) => this.shown(valueOf(record));
+    yield* this.give(watch, slice, yield* eventMessages(slice.matched, watch.withPrevious, shown));
   }
 
   private *give(watch: Watch, { lastRevision }: Slice, messages: readonly SharedMessage[]): Steps {

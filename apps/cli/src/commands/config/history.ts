@@ -15,7 +15,7 @@ import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
 import { writtenDiff } from './diff-text.js';
 import { remarkLines } from './plan-text.js';
 import { addUndoCommand } from './undo.js';
-import { explainEmptyPurge, warnIfEmpty } from './unknown-names.js';
+import { warnIfEmpty } from './unknown-names.js';
 import { revealOption } from './secret-flags.js';
 
 type RollbackFlags = ConfigChangeOptions & DeliveryFlags & { readonly to: number; readonly prefix?: true };
@@ -109,13 +109,9 @@ function addPurge(config: Command, output: Output): void {
     .action(async (path: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = path.includes('/') ? parseConfigKey(path) : { namespace: path, key: undefined };
-      const result = await withClient(options, async (latchkey) => {
-        const config = latchkey.config(namespace);
-        const cut = await (key === undefined ? config.purgeHistory() : config.purgeHistory(key));
-        if (cut.purged === 0 && key === undefined) await warnIfEmpty(latchkey, namespace, '', output);
-        else if (cut.purged === 0 && key !== undefined) await explainEmptyPurge(latchkey, namespace, key, output);
-        return cut;
-      });
+      const result = await withClient(options, (latchkey) =>
+        key === undefined ? latchkey.config(namespace).purgeHistory() : latchkey.config(namespace).purgeHistory(key),
+      );
       if (options.json) return output.json(result);
       output.line(`versions of ${path} purged: ${result.purged}`);
       for (const line of remarkLines([], result.notes)) output.note(line);

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
+import { isFolder, keysAbove } from '@latchkey/config/jobs';
 import { MAX_CHANGE_KEYS, type RequestOf, type ResultOf, type WireSettingWrite } from '@latchkey/contracts';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
-import { isSecretValue, key as toKey, SECRET_MARKER } from '@latchkey/state-machine';
+import { key as toKey, SECRET_MARKER } from '@latchkey/state-machine';
 import { currentKeys } from '../../kv/pages.js';
 import type { RunCall } from '../../requests/handler.js';
 import { wireError } from '../../wire/wire-error.js';
@@ -10,8 +11,8 @@ import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
 import { withinNamespace } from '../schema-findings.js';
 import { differences, snapshotAt } from '../snapshots.js';
 import { contestedWrites, submit } from './submit.js';
-import { conflictingFields, discardedBy } from '../../secrets/conflicting-fields.js';
-import { keepSecrets, keptNotes, rewritten } from '../../secrets/keep-secrets.js';
+import { keepSecrets, keptNotes, refuseTouched, rewritten } from '../../secrets/keep-secrets.js';
+import { parsedObject, SecretKeys } from '../../secrets/secret-fields.js';
 import { checkSize } from '../../secrets/secret-writes.js';
 
 type Request = RequestOf<'configApply'>;
@@ -28,13 +29,10 @@ export async function applyWrites(
   const { namespace } = request;
   const { reader, clock } = parts;
   const below = (await schedulerOf(clock).run(withKeysBelow(parts, request))).slice(request.changes.length);
-  const swept = new Set(below.map(({ key }) => key));
-  const discards = discardedBy(request);
-  const given = request.changes.map((write) => ({ ...write, discards }));
-  const kept = await schedulerOf(clock).share(
-    keepSecrets(parts, settingKey(namespace), given, (key) => swept.has(key)),
-  );
-  const deletions = below.filter(({ key }) => !kept.separated.has(key));
+  const kept = await schedulerOf(clock).share(keepSecrets(parts, settingKey(namespace), request.changes));
+  refuseTouched(kept, (key) => `${namespace}/${key}`);
+  for (const key of sparedSecrets(parts, request, below)) kept.unchanged.add(key);
+  const deletions = below.filter(({ key }) => !kept.unchanged.has(key));
   const writes = [...rewritten(request.changes, kept), ...deletions];
   const notes = keptNotes(kept);
   const keys = new Set(writes.map(({ key }) => key));
@@ -43,29 +41,50 @@ export async function applyWrites(
     writes.flatMap(({ key, value, secret }) => (value === null ? [] : [[key, secret === true ? MASKED : value]])),
   );
   const changes = differences(current, target);
-  const conflicts = request.strict
-    ? await schedulerOf(clock).share(conflictingFields(parts, namespace, kept, call.guard.may))
-    : [];
-  // A program that writes its defaults unless they exist expects to hear of the revision first.
-  if (request.dryRun === true || conflicts.length > 0) checkRevisions(parts, request);
+  if (request.dryRun === true) checkRevisions(parts, request);
   const command = {
     ...changeCommandOf({ ...request, changes: writes }),
-    requestHash: hashOf(parts, request, notes.length > 0),
+    requestHash: hashOf(parts, request, notes.length + kept.rewrites.size > 0),
   };
   if (notes.length > 0) checkSize(command);
-  const replaced = deletions.map(({ key }) => key);
-  const deletedSecrets = replaced.filter((key) => isSecretValue(current.get(key) ?? new Uint8Array()));
   let changed = changes.length;
   const store = async (): Promise<Pick<ResultOf<'configApply'>, 'revision' | 'changes'> | null> => {
     const outcome = await commit(parts, command, call.origin);
     changed = outcome?.count ?? 0;
     return outcome && { revision: outcome.revision, changes };
   };
-  const settings = { namespace, writes, deletedSecrets, conflicts };
+  const settings = { namespace, writes };
   const result = await untilUndisturbed(() =>
     submit(parts, { request, call, settings, changes, command, store, notes, names: (key) => keys.has(key) }),
   );
   return { ...result, changed };
+}
+
+/**
+ * The secrets below a replaced key that stay: those beside a plain object. A new secret replaces them.
+ * @throws WireError if they would be lost, or would hide the new value
+ */
+function sparedSecrets(
+  parts: ConfigParts,
+  { namespace, changes }: Request,
+  below: readonly WireSettingWrite[],
+): readonly string[] {
+  const secrets = new SecretKeys(parts, settingKey(namespace));
+  const replacing = new Map(changes.filter(({ replace }) => replace).map((write) => [write.key, write]));
+  return below
+    .map(({ key }) => key)
+    .filter((key) => {
+      const write = secrets.isStored(key)
+        ? replacing.get(keysAbove(key).findLast((above) => replacing.has(above)) ?? '')
+        : undefined;
+      if (write === undefined || (write.secret === true && write.value !== null)) return false;
+      if (isFolder(parsedObject(write.value))) return true;
+      throw wireError(
+        'INVALID_ARGUMENT',
+        `replacing ${write.key} would delete the secret ${key}; delete it by its key first`,
+        { field: 'replace' },
+      );
+    });
 }
 
 /** Adds a deletion for each key below one that is replaced, also for one that only a running roll-out has. */
@@ -92,12 +111,11 @@ function* withKeysBelow(parts: ConfigParts, { namespace, changes }: Request): St
 }
 
 /** Checks `ifRevision`, as the state machine does for a real write. @throws WireError */
-function checkRevisions({ reader }: ConfigParts, { namespace, changes, dryRun }: Request): void {
-  const effect = dryRun === true ? '' : '; nothing was written';
+function checkRevisions({ reader }: ConfigParts, { namespace, changes }: Request): void {
   for (const { key, ifRevision } of changes) {
     const currentRevision = reader.get(toKey(settingKey(namespace, key)))?.modRevision ?? 0;
     if (ifRevision !== undefined && ifRevision !== currentRevision)
-      throw wireError('REVISION_MISMATCH', `${key} is at revision ${currentRevision}, not ${ifRevision}${effect}`, {
+      throw wireError('REVISION_MISMATCH', `${key} is at revision ${currentRevision}, not ${ifRevision}`, {
         key,
         currentRevision,
       });

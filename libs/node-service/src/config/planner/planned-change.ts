@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { InvalidRequest, parseRequest, type ConfigDiffResult, type RequestOf } from '@latchkey/contracts';
 import { eachInSteps, oneStep, schedulerOf } from '@latchkey/scheduler';
-import { isSecretValue, type ChangeCommand, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { type ChangeCommand, type ConfigChangeCommand } from '@latchkey/state-machine';
 import type { RunCall } from '../../requests/handler.js';
 import { WireError } from '../../wire/wire-error.js';
 import { changeCommandOf } from '../config-command.js';
@@ -26,8 +26,6 @@ export type Plan = {
   /** Replaces the command that stores the change or starts its roll-out. */
   readonly toProposal?: (command: ChangeCommand) => Promise<ChangeCommand>;
   readonly fileWarnings?: readonly string[];
-  /** Those of the last target. */
-  readonly conflicts?: () => SettingsWrite['conflicts'];
   /** The request may contain the plain text of secrets. */
   readonly mayHoldSecrets?: boolean;
   /** The revision at which each key must still be; 0 if it must not exist. */
@@ -57,10 +55,8 @@ export function applyPlan(parts: ConfigParts, plan: Plan): Promise<ConfigDiffRes
       requestHash: hashOf(parts, plan),
     };
     const settingsOf = (list: ConfigDiffResult['changes']): SettingsWrite => {
-      const lost = list.filter(({ before, after }) => after === null && before !== null && isSecretValue(before));
       const writes = list.map(({ key, after }) => ({ key, value: after }));
-      const deletedSecrets = 'content' in request ? lost.map(({ key }) => key) : [];
-      return { namespace, writes, kept, deletedSecrets, fileWarnings, conflicts: plan.conflicts?.() ?? [] };
+      return { namespace, writes, kept, fileWarnings };
     };
     const store = async (): Promise<ConfigDiffResult | null> => {
       const outcome = await commit(parts, toProposal ? await toProposal(command) : command, call.origin);
@@ -92,11 +88,9 @@ export function commandOf(
   { request, ifRevisions }: Pick<Plan, 'request' | 'ifRevisions'>,
   planned: readonly { readonly key: string; readonly after: Uint8Array | null }[],
 ): ConfigChangeCommand {
-  // A rollback or undo may restore a version from before the setting became a secret.
-  const intent = 'content' in request ? {} : { secret: false };
   const changes = planned.map(({ key, after }) => {
     const ifRevision = ifRevisions?.get(key);
-    return { key, value: after, ...intent, ...(ifRevision === undefined ? {} : { ifRevision }) };
+    return { key, value: after, ...(ifRevision === undefined ? {} : { ifRevision }) };
   });
   const checked = parseRequest({ op: 'configChange', namespace: request.namespace, changes }, limits);
   if (!(checked instanceof InvalidRequest)) return changeCommandOf({ ...request, changes }, request.prefix);

@@ -11,16 +11,14 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
-import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../config-command.js';
 import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from './shadows.js';
 import { stillRejected } from './still-rejected.js';
 import { findingWarnings, firstOf, warningAbout } from './warning-text.js';
-import { conflictWarnings } from '../../secrets/conflicting-fields.js';
-import { keepSecrets, keptNotes, nothingKept, rewritten, type SecretField } from '../../secrets/keep-secrets.js';
-import { copiesAfterWrites, remainingCopies } from '../../secrets/similar-names/plain-copies.js';
+import { keepSecrets, keptNotes, rewritten } from '../../secrets/keep-secrets.js';
+import { copiesAfterWrites } from '../../secrets/similar-names/plain-copies.js';
 import type { SecretParts } from '../../secrets/secret-fields.js';
-import { isOnLease } from '../../secrets/secret-puts.js';
 
 type ReviewParts = { readonly reader: StateReader; readonly clock: Clock };
 
@@ -30,17 +28,11 @@ export type SettingsWrite = {
   readonly writes: readonly Write[];
   /** The keys that the request names with the value that they already have. */
   readonly kept?: readonly Write[];
-  /** The secrets that are deleted although the request does not name them. */
-  readonly deletedSecrets?: readonly string[];
   readonly fileWarnings?: readonly string[];
-  /** The fields of a strict write that differ from the secrets under their keys. */
-  readonly conflicts?: readonly SecretField[];
   /**
    * Whether the write starts a roll-out. It is then refused while another one runs, and needs no warning about that.
    */
   readonly startsRollout?: boolean;
-  /** Whether the write drops past versions. Its caller then wants to know of the plain copies that remain. */
-  readonly isPurge?: boolean;
 };
 
 /** A write through the key-value API, which the SDK's plain `set` and `delete` use. */
@@ -74,12 +66,7 @@ export class Review {
   *ofDirectWrite(parts: SecretParts): Steps<Warned> {
     const { settings, prefix } = this;
     const search = { reader: parts.reader, sealer: parts.sealer, namespace: settings.namespace, may: this.may };
-    if (settings.isPurge === true) return warned([], yield* remainingCopies(search));
-    const found = yield* keepSecrets(parts, prefix, settings.writes);
-    // An object on a lease was stored as given.
-    const isAsGiven =
-      found.separated.size > 0 && settings.writes.some(({ key }) => isOnLease(parts, prefix + bytesOfText(key)));
-    const kept = isAsGiven ? nothingKept() : found;
+    const kept = yield* keepSecrets(parts, prefix, settings.writes);
     this.settings = { ...settings, writes: rewritten(settings.writes, kept) };
     const warnings = yield* this.warnings('stored');
     const copies = yield* copiesAfterWrites(search, this.settings.writes);
@@ -89,12 +76,11 @@ export class Review {
   /** @param recalled what the first attempt of a repeated request wrote */
   *warnings(tense: 'foreseen' | 'stored', recalled?: SettingsWrite): Steps<readonly ConfigWarning[]> {
     const { parts, prefix, settings } = this;
-    const { writes, kept = [], deletedSecrets = [], fileWarnings = [], conflicts = [] } = recalled ?? settings;
+    const { writes, kept = [], fileWarnings = [] } = recalled ?? settings;
     const scene = { reader: parts.reader, prefix, nowMs: parts.clock.wallTimeMs(), may: this.may };
     return [
       ...fileWarnings.map((message): ConfigWarning => ({ code: 'FILE', keys: [], message })),
       ...(yield* shadowWarnings(scene, writes, kept)),
-      ...conflictWarnings(conflicts),
       ...warningAbout(
         'STILL_REJECTED',
         yield* stillRejected(scene, writes, kept),
@@ -102,12 +88,6 @@ export class Review {
           `an instance rejects the stored settings that include ${named}, and this changes none of them; "config status" says why`,
       ),
       ...(settings.startsRollout === true ? [] : this.rolloutWarnings(tense)),
-      ...warningAbout(
-        'SECRET_DELETED',
-        deletedSecrets,
-        (named) =>
-          `this deletes the secret ${named}; to keep it, do not prune or replace, or give it the value "<latchkey:secret>" in an imported file`,
-      ),
     ];
   }
 

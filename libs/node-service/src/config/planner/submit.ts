@@ -19,8 +19,7 @@ import { commit, type ConfigParts } from '../config-parts.js';
 import { changesAt } from '../snapshots.js';
 import { Review, type SettingsWrite } from './review.js';
 import type { Write } from './shadows.js';
-import { noteAbout } from './warning-text.js';
-import { endedSecrets, maskedChanges } from '../../secrets/masked-changes.js';
+import { maskedChanges } from '../../secrets/masked-changes.js';
 import { copiesAfterWrites } from '../../secrets/similar-names/plain-copies.js';
 
 /** A change that has been computed from the present settings. */
@@ -59,11 +58,10 @@ export async function submit(parts: ConfigParts, submission: Submission): Promis
   const copies = await scheduler.share(
     copiesAfterWrites({ ...parts, namespace, may: submission.call.guard.may }, writes),
   );
-  const ended = endedSecrets(result.changes);
   return {
     ...result,
     changes,
-    ...warned([], [...(submission.notes ?? []), ...noteAbout('SECRET_ENDED', ended), ...copies]),
+    ...warned([], [...(submission.notes ?? []), ...copies]),
   };
 }
 

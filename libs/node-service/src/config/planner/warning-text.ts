@@ -50,16 +50,10 @@ export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWar
 const NOTES = {
   STORED_WHOLE: (named: string) =>
     `${named}: stored as one value, because the schema describes an object. The fields have no keys of their own; get the object, or read them with live or layers`,
-  SECRET_KEPT: (named: string) => `${named}: kept secret, and stored encrypted under a key of its own`,
-  SECRET_UNCHANGED: (named: string) =>
-    `${named}: keeps its value, and the object's field for it was not stored; to change it, write that key with --secret (secret: true)`,
-  SECRET_SKIPPED: (named: string) =>
-    `${named}: not imported, because its value has become a part of the key; write ": " between them`,
   NOT_RESTORED: (named: string) =>
     `${named}: has changed since that revision too, and stays as it is; --prefix (rollbackAll) restores the keys below as well`,
   NOTHING_TO_RESTORE: (named: string) =>
     `${named}: has no setting, and had none at that revision, so nothing was restored; check the name`,
-  SECRET_ENDED: (named: string) => `${named}: changes from a secret to plain text`,
 };
 
 export const noteAbout = (code: keyof typeof NOTES, keys: readonly string[]): readonly ConfigNote[] =>

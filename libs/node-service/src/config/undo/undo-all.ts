@@ -21,7 +21,8 @@ import {
 import { throwIfDenied } from '../../auth/denials.js';
 import { keysWithHistory } from '../../kv/pages.js';
 import type { RunCall } from '../../requests/handler.js';
-import { endedSecrets, maskedChanges } from '../../secrets/masked-changes.js';
+import { maskedChanges } from '../../secrets/masked-changes.js';
+import { undoable } from '../../secrets/past-secrets.js';
 import { settingPath } from '../../secrets/secret-sealer.js';
 import { checkSize } from '../../secrets/secret-writes.js';
 import { bytesOfText } from '../../wire/key-text.js';
@@ -30,7 +31,6 @@ import { changeCommandOf, settingKey } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
 import { commandOf } from '../planner/planned-change.js';
 import { Review } from '../planner/review.js';
-import { noteAbout } from '../planner/warning-text.js';
 import { withinNamespace } from '../schema-checker.js';
 import { changesAt, differences, snapshotAt } from '../snapshots.js';
 import { despiteUndos, isUndoComment, meantChange, undoComment } from './earlier-undos.js';
@@ -76,7 +76,18 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
   await scheduler.run(refuseDuringRollout(reader, request, { run, revision: undone.revision }, call));
   const all: Part[] = [];
   for (const [namespace, steps] of await scheduler.run(stepsByNamespace(reader, undone.revision, run, call)))
-    all.push(await partOf(parts, { namespace, dryRun: request.dryRun === true }, steps, call));
+    all.push(
+      await partOf(
+        parts,
+        {
+          namespace,
+          dryRun: request.dryRun === true,
+          ...(namespace === request.namespace && request.key !== undefined && { key: request.key }),
+        },
+        steps,
+        call,
+      ),
+    );
   const command = {
     ...changeCommandOf({ comment: undoComment(undone.revision), ...request, changes: [] }),
     prefix: CONFIG_PREFIX,
@@ -208,9 +219,9 @@ async function partOf(parts: ConfigParts, request: Request, steps: readonly Step
   const ifRevisions = new Map(steps.map(({ version, ifRevision }) => [withinNamespace(version.key), ifRevision]));
   const keys = [...ifRevisions.keys()];
   const current = await snapshotAt(parts, { namespace, keys }, reader.revision);
-  const changes = await schedulerOf(parts.clock).run(
-    oneStep(() => differences(current, targetOf(reader, steps, settingPath))),
-  );
+  const scheduler = schedulerOf(parts.clock);
+  const target = await scheduler.run(undoable(parts, request, current, targetOf(reader, steps, settingPath)));
+  const changes = await scheduler.run(oneStep(() => differences(current, target)));
   if (dryRun !== true && changes.length > 0) throwIfDenied(guard.denial([{ permission: 'write', range }]));
   const [changed, folder] = [new Set(changes.map(({ key }) => key)), bytesOfText(`${namespace}/`)];
   return {
@@ -239,7 +250,6 @@ function* unseenEffects(
   const notes: ConfigNote[] = [];
   for (const { namespace, changes } of all) {
     const pathOf = (key: string): string => `${namespace}/${key}`;
-    notes.push(...noteAbout('SECRET_ENDED', endedSecrets(changes).map(pathOf)));
     for (const note of yield* hiddenEdits(reader, { namespace, changes, revision }, guard.may))
       notes.push({ ...note, keys: note.keys.map(pathOf) });
   }

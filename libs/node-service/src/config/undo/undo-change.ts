@@ -1,10 +1,12 @@
 import { warned, type RequestOf, type ResultOf } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
 import type { RunCall } from '../../requests/handler.js';
+import { undoable } from '../../secrets/past-secrets.js';
 import { WireError } from '../../wire/wire-error.js';
 import type { ConfigParts } from '../config-parts.js';
 import { applyPlan } from '../planner/planned-change.js';
 import { withinNamespace } from '../schema-checker.js';
+import type { Snapshot } from '../snapshots.js';
 import { undoComment } from './earlier-undos.js';
 import { hiddenEdits } from './hidden-edits.js';
 import { hasChangedSince, overtaken, recordedChange, stepsOfChange, targetOf, type Step } from './past-change.js';
@@ -37,7 +39,7 @@ export async function undoChange(
       request: planned,
       call,
       isExact: false,
-      targetOf: () => target,
+      targetOf: (current: Snapshot) => schedulerOf(clock).run(undoable(parts, request, current, target)),
       ifRevisions,
       names: (key: string) => ifRevisions.has(key),
     };

@@ -1,5 +1,4 @@
 // A file can repeat a secret's value under another name, as through a YAML anchor or in a URL.
-// Frozen, as `SecretNames` is: add no case.
 import { settingJson } from '@latchkey/config/jobs';
 import { SECRET_MASK, type ConfigNote, type WireDifference } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';

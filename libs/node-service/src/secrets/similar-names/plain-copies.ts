@@ -1,5 +1,4 @@
 // Tells a caller where a secret's value may remain readable. Encrypting or removing such a copy would break its readers.
-// Frozen, as `SecretNames` is: add no case.
 import { keysAbove } from '@latchkey/config/jobs';
 import type { ConfigNote } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
@@ -10,7 +9,7 @@ import type { Write } from '../../config/planner/shadows.js';
 import { warningAbout } from '../../config/planner/warning-text.js';
 import { currentKeys, keysWithHistory } from '../../kv/pages.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
-import { plainSecrets } from '../plain-secrets.js';
+import { concealed } from '../past-secrets.js';
 import type { SecretParts } from '../secret-fields.js';
 import { SecretMask } from './secret-mask.js';
 
@@ -25,13 +24,6 @@ const isSecret = ({ value, secret }: Write): boolean => value !== null && (secre
 
 /** The copies that these writes make or leave in the history, and those of the secrets that they store. */
 export function* copiesAfterWrites(search: Search, writes: readonly Write[]): Steps<readonly ConfigNote[]> {
-  const notes = yield* namedCopies(search, writes);
-  const noted = new Set(notes.flatMap(({ code, keys }) => (code === 'PLAIN_COPY' ? keys : [])));
-  const others = writes.filter(({ key }) => !noted.has(key));
-  return [...notes, ...(yield* plainSecrets(search, others))];
-}
-
-function* namedCopies(search: Search, writes: readonly Write[]): Steps<readonly ConfigNote[]> {
   const { reader, namespace } = search;
   const prefix = settingKey(namespace);
   const secrets = new Map(writes.filter(isSecret).map(({ key, value, secret }) => [key, secret ? value : null]));
@@ -51,7 +43,7 @@ function* namedCopies(search: Search, writes: readonly Write[]): Steps<readonly 
       for (const each of [...keysAbove(key), key]) keys.add(each);
       yield;
     }
-    yield* findCopies({ ...search, mask: yield* SecretMask.ofKeys(secrets), written, copies }, keys);
+    yield* findCopies({ ...search, mask: yield* SecretMask.ofKeys(secrets), secrets, written, copies }, keys);
   }
   return notesOf(namespace, copies);
 }
@@ -81,6 +73,7 @@ type Scan = Search & {
   readonly mask: SecretMask;
   /** The plain values that the request leaves, whether or not it has been applied. */
   readonly written: ReadonlyMap<string, Uint8Array | null>;
+  readonly secrets?: ReadonlyMap<string, unknown>;
   readonly copies: Copies;
 };
 
@@ -94,7 +87,11 @@ function* findCopies(scan: Scan, names: Iterable<string>): Steps {
     // A note about a stored value would tell its fields to a caller who may not read it.
     if (!mayRead && !written.has(name)) continue;
     const stored = reader.get(key)?.value ?? null;
-    const past = mayRead ? [stored, ...reader.configHistory.versions(key).map(({ value }) => value)] : [];
+    // The history of a key that becomes secret is concealed.
+    const versions = mayRead && !scan.secrets?.has(name) ? reader.configHistory.versions(key) : [];
+    const past = versions.map(
+      ({ value, ...each }) => value && concealed(scan, { ...each, value, leaseId: null }).value,
+    );
     for (const [index, value] of [written.has(name) ? (written.get(name) ?? null) : stored, ...past].entries()) {
       yield;
       if ((yield* mask.over(name, value)) === value) continue;
@@ -117,7 +114,7 @@ function notesOf(namespace: string, copies: Copies): readonly ConfigNote[] {
         `${named}: holds in plain text a value that is named like a secret. If it is one, replace it with "latchkey config set ${pathOf(now)} <value>", without that value or with --secret, or delete the key; then run "latchkey config purge ${pathOf(now)}"`,
     ),
     ...warningAbout(
-      'PLAIN_HISTORY',
+      'PLAIN_COPY',
       past,
       (named) =>
         `${named}: past versions hold in plain text a value that is named like a secret. To remove them, run "latchkey config purge ${pathOf(past)}"`,

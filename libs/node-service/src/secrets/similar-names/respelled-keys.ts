@@ -1,4 +1,3 @@
-// Frozen, as `SecretNames` is: add no case.
 import type { Steps } from '@latchkey/scheduler';
 import { CONFIG_PREFIX, type StateReader } from '@latchkey/state-machine';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';

@@ -1,4 +1,3 @@
-// Frozen, as `SecretNames` is: add no case.
 import { SecretNames, settingJson, type SecretValueOf } from '@latchkey/config/jobs';
 import { eachInSteps, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, type Key, type StateReader } from '@latchkey/state-machine';
