@@ -129,7 +129,6 @@ export class ClientCore {
       mutexes: new LocalMutexes(clock),
       instance: this.instance,
       sessions: this.sessions,
-      sessionTtlMs,
       sessionNeeded,
       abandoned: granter.abandoned,
       whyUnanswered,
@@ -214,6 +213,21 @@ export class ClientCore {
     this.#connection.setCredentials(this.#credentials);
   }
 
+  /** Ends all work and aborts every signal, but keeps the session, so that a function which still runs keeps its lock. */
+  stop(): void {
+    if (this.closing.aborted) return;
+    this.#closing.abort(new ClientClosedError());
+    this.queues.stop();
+    this.#stopFollowing();
+  }
+
+  #stopFollowing(): void {
+    this.timedHolds.close();
+    this.config.readers.close();
+    this.watches.close();
+  }
+
+  /** Ends the session, whatever runs under it. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -224,9 +238,7 @@ export class ClientCore {
     this.sessions.close();
     this.#registrar?.close();
     this.queues.close();
-    this.timedHolds.close();
-    this.config.readers.close();
-    this.watches.close();
+    this.#stopFollowing();
     const deadlineMs = this.platform.clock.nowMs() + CLOSE_TIMEOUT_MS;
     // A lease that is not revoked in time expires by its TTL, because it is no longer renewed.
     // Loop, because a grant in flight may add a lease meanwhile.

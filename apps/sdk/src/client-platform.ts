@@ -11,6 +11,8 @@ export type ClientPlatform = {
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
   readonly newLeaseId: () => string;
+  /** Lets the process exit although the client is open, except while `isBusy`. Call the result when the client has closed. */
+  readonly unref?: (isBusy: () => boolean) => () => void;
   /** Default: the global `Date` and `setTimeout`. */
   readonly jobClock?: JobClock;
 };

@@ -4,7 +4,7 @@ import { checkConnectOptions, readSettings } from './connect-options.js';
 import { Latchkey } from './latchkey.js';
 import { createHeartbeat } from './node/create-heartbeat.js';
 import { newLeaseId } from './node/lease-id.js';
-import { nodeClock } from './node/node-clock.js';
+import { ProcessHandles } from './node/process-handles.js';
 import { createSocketConnector } from './node/socket-connector.js';
 import { DeferredHeartbeat } from './session/deferred-heartbeat.js';
 
@@ -19,16 +19,18 @@ export async function connect(options: ConnectOptions): Promise<Latchkey> {
   const settings = readSettings(options);
   options.signal?.throwIfAborted();
   if (options.platform !== undefined) return options.platform.connect(settings, options.signal);
+  const handles = new ProcessHandles();
   const core = new ClientCore(
     {
-      clock: nodeClock,
-      connector: createSocketConnector(settings.clientName ?? undefined),
+      clock: handles.clock,
+      connector: handles.track(createSocketConnector(settings.clientName ?? undefined)),
       heartbeat: new DeferredHeartbeat(
-        (credentials) => createHeartbeat(settings.endpoints, settings.clientName, credentials),
+        (credentials) => createHeartbeat(settings.endpoints, settings.clientName, credentials, { handles }),
         settings.credentials?.() ?? {},
       ),
       random: Math.random,
       newLeaseId,
+      unref: handles.unref,
     },
     settings,
   );

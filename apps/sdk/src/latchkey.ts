@@ -245,16 +245,16 @@ export class Latchkey implements AsyncDisposable {
 
   /**
    * Stops schedules and campaigns, asks leaders and partitions to finish, and closes the client when every running function has
-   * returned and every lock, except a timed one, has been released. After `timeoutMs`, it aborts the rest, and warns.
-   * A second call joins the first, and `close()` cuts it short.
+   * returned and every lock, except a timed one, has been released. After `timeoutMs`, it aborts the rest and returns;
+   * a lock then stays held until its work or the process ends. A second call joins the first. Inside a locked function, it waits only for the others.
    */
   shutdown(options: ShutdownOptions = {}): Promise<ShutdownResult> {
     return ClientShutdown.of(this.core).inOrder(options);
   }
 
   /**
-   * Ends the session, so that its locks, except timed ones, are free at once, and settles everything still pending. Takes 2 s at most.
-   * May be called again. It waits for no running function, so stop a service with `shutdown()`.
+   * Aborts every signal, waits up to 20 s for the functions that run under a lock, and ends the session. That frees the holds from `acquire()`,
+   * except timed ones. A function that runs on keeps its lock. May be called again. To let work finish, use `shutdown()`.
    */
   close(): Promise<void> {
     return ClientShutdown.of(this.core).atOnce();

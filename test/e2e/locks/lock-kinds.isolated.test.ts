@@ -114,19 +114,16 @@ describe('call chains', () => {
     expect((await lock.inspect()).holders).toEqual([]);
   });
 
-  it('queue visibly without the option, and warn once', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    const inner: Promise<unknown>[] = [];
+  it('get a DeadlockError without the option, unless they are detached', async () => {
+    let later: Promise<number> | undefined;
     await a.lock('self').run(async () => {
-      inner.push(
-        a.lock('self').run(() => 1),
-        detached(() => a.lock('self').run(() => 2)),
-      );
-      await waiters('self', 1);
-      await cluster.advanceTime(2.5 * SESSION_TTL_MS);
+      later = detached(() => a.lock('self').run(() => 2));
+      await expect(a.lock('self').run(() => 1)).rejects.toMatchObject({
+        name: 'DeadlockError',
+        message: expect.stringMatching(/reentrant: true.*detached/),
+      });
     });
-    expect(await Promise.all(inner)).toEqual([1, 2]);
-    expect(warn.mock.calls).toMatchObject([[expect.stringContaining('"self"'), { code: 'LATCHKEY_SELF_WAIT' }]]);
+    expect(await later).toBe(2);
   });
 
   it.each(['one client', 'two clients'])('refuse the request that closes a cycle in %s', async (where) => {

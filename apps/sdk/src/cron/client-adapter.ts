@@ -6,7 +6,7 @@ import { maskOf } from '../jobs/failures.js';
 import { KvClient } from '../kv/kv-client.js';
 import { enclosingEntries, enclosingFrames } from '../locks/call-chain.js';
 import type { LockContext } from '../locks/lock-handle.js';
-import { HELD_BY_JOBS } from '../locks/self-wait-warning.js';
+import { HELD_BY_JOBS } from '../locks/held-by-jobs.js';
 import { ClaimStorage, doNothing } from './claim-storage.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import { CronPresence } from './cron-presence.js';

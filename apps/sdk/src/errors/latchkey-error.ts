@@ -24,6 +24,10 @@ export class LatchkeyError extends Error {
   override readonly name: string = 'LatchkeyError';
   readonly retry: RetryClass;
   readonly details: Readonly<Record<string, unknown>>;
+  /** Set if a `run` had called its function when its signal aborted. Some of the work may be done, so do not repeat it blindly. */
+  declare readonly hasRun?: true;
+  /** With `hasRun`: what the function returned, if it did. */
+  declare readonly result?: unknown;
 
   constructor(
     readonly code: LatchkeyErrorCode,

@@ -36,7 +36,7 @@ export async function runHolding<Result>(frame: Frame, work: () => Promise<Resul
 export function callFunction<Result>(
   register: StartedWork,
   name: string,
-  hold: HeldEntry | undefined,
+  hold: object | undefined,
   task: () => Promise<Result> | Result,
 ): Promise<Result> {
   return runHolding({ client: register, entry: null, work: register.add({ name, isFunction: true, hold }) }, task);

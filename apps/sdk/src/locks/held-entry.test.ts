@@ -14,7 +14,6 @@ function setUp(kind?: HeldEntryParts['kind']) {
   const clock = new VirtualClock({ isForSdk: true });
   clock.freeze(1_000);
   const sleeps = new Sleeps(clock);
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   const lease = { id: 'lease', remainingMs: 5_000, isLive: true, loss: null as Error | null };
   const told: string[] = [];
   const entry: HeldEntry = new HeldEntry({
@@ -39,7 +38,7 @@ function setUp(kind?: HeldEntryParts['kind']) {
     entry.limitTo(added);
     return added;
   };
-  return { clock, sleeps, warn, lease, told, entry, listen, limit };
+  return { clock, sleeps, lease, told, entry, listen, limit };
 }
 
 const thrownBy = (entry: HeldEntry): unknown => {
@@ -140,7 +139,7 @@ describe('a held entry', () => {
 
 describe('a limit on a hold', () => {
   it('tells the holder before it frees the lock, at the earliest limit that is not cancelled', async () => {
-    const { entry, clock, told, warn, listen, limit } = setUp({ otherNames: ['other'] });
+    const { entry, clock, told, listen, limit } = setUp({ otherNames: ['other'] });
     listen();
     limit(3_000);
     limit(1_000).cancel();
@@ -155,7 +154,6 @@ describe('a limit on a hold', () => {
       message: expect.stringMatching(/^"job", "other" .* 3000$/),
       details: { reason: 'maxHoldMs' },
     });
-    expect(warn.mock.calls).toMatchObject([[expect.any(String), { code: 'LATCHKEY_MAX_HOLD' }]]);
   });
 
   it.each(['assertHeld', 'release'] as const)('is noticed by %s before a late timer', async (call) => {

@@ -1,7 +1,7 @@
 import type { LockKindFields, WireQueueSpace } from '@latchkey/contracts';
 import { inBackground } from '../waiting/background.js';
 import type { Around } from '../diagnostics/events.js';
-import { LockNotHeldError, SessionLostError } from '../errors/latchkey-error.js';
+import { hasCode, LockNotHeldError, SessionLostError } from '../errors/latchkey-error.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import type { HoldLimit } from './hold-limit.js';
 
@@ -34,7 +34,11 @@ export class HeldEntry {
   /** Encloses the function of the `run` that acquired it. */
   around: Around | undefined = undefined;
   #onEnded: ((loss: Error | null) => void) | null = null;
-  #state: 'held' | 'released' | 'lost' = 'held';
+  /** Set if the release has shown that the entry may have been lost before this client heard of it. */
+  unnoticedLoss: Error | null = null;
+  /** `stopped`: its holder is told as at a loss, but the cluster keeps the entry until the release. */
+  #state: 'held' | 'stopped' | 'released' | 'lost' = 'held';
+  #wasUnconfirmed = false;
   /**
    * Why the entry was lost. Null after a release: that error is created on demand, because its stack trace costs more
    * than the rest of a release.
@@ -58,6 +62,30 @@ export class HeldEntry {
 
   get isReleased(): boolean {
     return this.#state === 'released';
+  }
+
+  /** Why it has ended, other than by its release. It does not read the clock. */
+  get loss(): Error | null {
+    return this.#loss;
+  }
+
+  /** Like `loss`, but checks the deadlines, whose timers a blocked event loop delays. */
+  checkLoss(): Error | null {
+    if (this.#state === 'released' || this.remainingMs > 0) return null;
+    this.#hearOfLoss();
+    this.#wasUnconfirmed = this.#state === 'held';
+    return this.#loss;
+  }
+
+  /** A session that merely runs out during the release says nothing about the time before it. */
+  releaseFailed(error: unknown): void {
+    const isTaken =
+      hasCode(error, 'LOCK_NOT_HELD', 'LEASE_NOT_FOUND') ||
+      (hasCode(error, 'SESSION_LOST') && this.parts.lease.wasLostEarly);
+    if (error instanceof Error && (isTaken || this.#wasUnconfirmed))
+      this.unnoticedLoss = new LockNotHeldError(`${this.parts.name} may have been lost before its release`, {
+        cause: error,
+      });
   }
 
   get remainingMs(): number {
@@ -96,6 +124,10 @@ export class HeldEntry {
       this.parts.releasedAfterLoss(this);
       return (this.#released = Promise.resolve());
     }
+    if (this.#state === 'stopped') {
+      this.#tellOfLoss(this.#whyEnded());
+      return (this.#released = this.parts.giveBack(this));
+    }
     if (this.#state !== 'held') return Promise.resolve();
     this.#state = 'released';
     this.#cancelLimits();
@@ -117,16 +149,27 @@ export class HeldEntry {
     limit.whenReached(() => this.#hearOfLoss());
   }
 
-  lose(error: Error): void {
+  /** Tells the holder that the hold is over, but keeps others out until it releases the entry. */
+  stop(error: Error): void {
     if (this.#state !== 'held') return;
+    this.#state = 'stopped';
+    this.#tell(error);
+  }
+
+  lose(error: Error): void {
+    if (this.#state !== 'held' && this.#state !== 'stopped') return;
     this.#tellOfLoss(error);
     this.parts.lost(this);
   }
 
   #tellOfLoss(error: Error): void {
     this.#state = 'lost';
-    this.#loss = error;
     this.#cancelLimits();
+    if (this.#loss === null) this.#tell(error);
+  }
+
+  #tell(error: Error): void {
+    this.#loss = error;
     this.#onEnded?.(error);
     inBackground(() => this.#controller?.abort(error));
   }
@@ -145,7 +188,7 @@ export class HeldEntry {
     const reached = this.#limits?.find(({ remainingMs }) => remainingMs === 0);
     if (reached === undefined) return;
     // The holder is told before the release is sent. As after a forced release, it need not wait for the cluster.
-    this.#tellOfLoss(reached.report([this.parts.name, ...(this.parts.kind?.otherNames ?? [])]));
+    this.#tellOfLoss(reached.errorFor([this.parts.name, ...(this.parts.kind?.otherNames ?? [])]));
     this.#released = Promise.resolve();
     this.parts.giveBack(this).catch(() => undefined);
   }

@@ -1,7 +1,7 @@
 // The law: at maxHoldMs a hold ends as a forced release would end it, and its holder is told before another is granted the lock.
 import { once } from 'node:events';
 import fc from 'fast-check';
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError, LockNotHeldError, type Latchkey, type LockHandle } from '../index.js';
 import { A_MOMENT_MS, track } from '../test-support/client-world.js';
 import { LOCK, twoClients } from '../test-support/two-clients.js';
@@ -19,20 +19,12 @@ const KINDS: Record<string, (client: Latchkey, name: string) => LockHandle> = {
   lockAll: (client, name) => client.lockAll([name, `${name}/other`]),
 };
 
-let warnings: string[];
-beforeEach(() => {
-  warnings = [];
-  vi.spyOn(process, 'emitWarning').mockImplementation((message, options) => {
-    if (Object(options).code === 'LATCHKEY_MAX_HOLD') warnings.push(String(message));
-  });
-});
-
 async function start(nodes = 1) {
   const cluster = await startVirtualCluster({ nodes });
   return { cluster, a: await cluster.connect(), b: await cluster.connect() };
 }
 
-it('generated callers hold one at a time, until their end or their limit, and get their own results', async () => {
+it('generated callers hold one at a time, until their end or their limit, and are told of the limit', async () => {
   const { cluster, a, b } = await start(3);
   const caller = fc.record({
     client: fc.constantFrom(0, 1),
@@ -44,20 +36,21 @@ it('generated callers hold one at a time, until their end or their limit, and ge
   let runCount = 0;
   const law = fc.asyncProperty(fc.array(caller, { minLength: 2, maxLength: 5 }), async (callers) => {
     const name = `orders/${(runCount += 1)}`;
-    warnings.length = 0;
     let [step, isDone] = [0, false];
     const signals: AbortSignal[] = [];
     const sleepers = new Map<() => void, number>();
     const calls = callers.map(({ client, kind, workSteps, limitSteps }, index) =>
-      (KINDS[kind] ?? expect.fail(kind))(client === 0 ? a : b, name).run(
-        async ({ signal }) => {
-          const othersAreTold = signals.every(({ aborted }) => aborted);
-          signals.push(signal);
-          await new Promise<void>((resolve) => sleepers.set(resolve, step + workSteps));
-          return { index, othersAreTold, isCutOff: signal.reason instanceof LockNotHeldError };
-        },
-        { maxHoldMs: limitSteps * STEP_MS },
-      ),
+      (KINDS[kind] ?? expect.fail(kind))(client === 0 ? a : b, name)
+        .run(
+          async ({ signal }) => {
+            expect(signals.every(({ aborted }) => aborted)).toBe(true);
+            signals.push(signal);
+            await new Promise<void>((resolve) => sleepers.set(resolve, step + workSteps));
+            return { index, isCutOff: false };
+          },
+          { maxHoldMs: limitSteps * STEP_MS },
+        )
+        .catch((error) => (error instanceof LockNotHeldError && error.hasRun ? { index, isCutOff: true } : error)),
     );
     const results = Promise.all(calls).finally(() => (isDone = true));
     // oxlint-disable-next-line no-unmodified-loop-condition -- the calls set it
@@ -69,11 +62,9 @@ it('generated callers hold one at a time, until their end or their limit, and ge
     expect(isDone).toBe(true);
     const expected = callers.map(({ workSteps, limitSteps }, index) => ({
       index,
-      othersAreTold: true,
       isCutOff: workSteps + 1 === limitSteps ? expect.any(Boolean) : workSteps > limitSteps,
     }));
     expect(await results).toEqual(expected);
-    expect(warnings).toHaveLength((await results).filter((result) => result.isCutOff).length);
     expect((await a.lock(name).inspect()).holders).toEqual([]);
   });
   await fc.assert(law, { numRuns: 40 });
@@ -86,12 +77,11 @@ describe.each(Object.entries({ ...KINDS, read: (client: Latchkey, name: string) 
       const { cluster, a } = await start();
       const first = (await handleOf(a, LOCK)[method](LIMITED)) ?? expect.fail('not free');
       await cluster.advanceTime(LIMIT_MS - 1);
-      expect([first.signal.aborted, first.remainingMs, warnings]).toEqual([false, 1, []]);
+      expect([first.signal.aborted, first.remainingMs]).toEqual([false, 1]);
       const again = once(first.signal, 'abort').then(() => handleOf(a, LOCK).tryAcquire());
       await cluster.advanceTime(1);
       expect(first.signal.reason).toMatchObject({ name: 'LockNotHeldError', details: { reason: 'maxHoldMs' } });
       expect(() => first.assertHeld()).toThrow(first.signal.reason);
-      expect(warnings).toEqual([expect.stringMatching(new RegExp(`"${LOCK}".* maxHoldMs of ${LIMIT_MS}`))]);
 
       const second = (await again) ?? expect.fail('not free again');
       await first.release();
@@ -110,12 +100,22 @@ it('counts from the grant, not from the call', async () => {
   expect((await waiting).remainingMs).toBe(LIMIT_MS);
 });
 
-it("gives the function's late error to its caller", async () => {
+it.each(['is held', 'was lost'])('rejects at the limit although the function hangs, and its lock %s', async (state) => {
   const { cluster, a } = await start();
-  const late = a
-    .lock(LOCK)
-    .run(({ signal }) => once(signal, 'abort').then(() => Promise.reject(new Error('own'))), LIMITED);
-  await Promise.all([expect(late).rejects.toThrow('own'), cluster.advanceTime(LIMIT_MS + A_MOMENT_MS)]);
+  const call = track(a.lock(LOCK).run(never, LIMITED));
+  await cluster.advanceTime(A_MOMENT_MS);
+  if (state === 'was lost') await a.lock(LOCK).forceRelease();
+  await cluster.advanceTime(LIMIT_MS);
+  expect(call).toMatchObject({ state: 'rejected', value: { code: 'LOCK_NOT_HELD', hasRun: true } });
+  const closed = track(a.close());
+  await cluster.advanceTime(A_MOMENT_MS);
+  expect(closed.state).toBe('resolved');
+});
+
+it('does not limit a function that has released its lock', async () => {
+  const { cluster, a } = await start();
+  const call = a.lock(LOCK).run(({ lock }) => lock.release().then(() => cluster.advanceTime(2 * LIMIT_MS)), LIMITED);
+  await expect(call).resolves.toBeUndefined();
 });
 
 it('does nothing after a release, a forced release or close()', async () => {
@@ -127,7 +127,7 @@ it('does nothing after a release, a forced release or close()', async () => {
   await b.close();
   const next = await Promise.all([a.lock('released').acquire(), a.lock('forced').acquire()]);
   await cluster.advanceTime(2 * LIMIT_MS);
-  expect([warnings, next.map(({ signal }) => signal.aborted)]).toEqual([[], [false, false]]);
+  expect(next.map(({ signal }) => signal.aborted)).toEqual([false, false]);
 });
 
 it('tells a holder that is cut off, and releases when it is back', async () => {
@@ -156,9 +156,9 @@ describe('with re-entrance', () => {
   ])('the limit of %s ends the shared hold', async (_, outer, inner) => {
     const { cluster, a, b } = await start();
     const lock = a.lock(LOCK, { reentrant: true });
-    void lock.run(() => lock.run(never, inner), outer);
+    const call = track(lock.run(() => lock.run(never, inner), outer));
     await cluster.advanceTime(LIMIT_MS + A_MOMENT_MS);
-    expect([await b.lock(LOCK).tryAcquire(), warnings.length]).toMatchObject([{ name: LOCK }, 1]);
+    expect([await b.lock(LOCK).tryAcquire(), call.value]).toMatchObject([{ name: LOCK }, { hasRun: true }]);
   });
 
   it('the limit of an inner call ends with that call', async () => {
@@ -174,7 +174,7 @@ describe('with re-entrance', () => {
 
 it('frees the lock during a shutdown, which waits for the function until its own timeout', async () => {
   const { cluster, a, b } = await start();
-  void a.lock(LOCK).run(never, LIMITED);
+  track(a.lock(LOCK).run(never, LIMITED));
   await cluster.advanceTime(A_MOMENT_MS);
   const shutdown = track(a.shutdown({ timeoutMs: 2 * LIMIT_MS }));
   await cluster.advanceTime(LIMIT_MS);

@@ -49,13 +49,9 @@ export class HoldLimit {
     this.#cancelled.abort(null);
   }
 
-  /** Warns that the limit has ended a hold, and returns the reason for its signal. */
-  report(names: readonly string[]): LockNotHeldError {
+  /** The reason for the signal of a hold that the limit has ended. */
+  errorFor(names: readonly string[]): LockNotHeldError {
     const message = `${names.map((name) => JSON.stringify(name)).join(', ')} was released at its maxHoldMs of ${this.limitMs}`;
-    process.emitWarning(`${message}; its holder may hang, and may still be running`, {
-      type: 'LatchkeyWarning',
-      code: 'LATCHKEY_MAX_HOLD',
-    });
     return new LockNotHeldError(message, { details: { reason: 'maxHoldMs' } });
   }
 }

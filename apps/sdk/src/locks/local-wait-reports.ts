@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { HeldEntry } from './held-entry.js';
-import { HELD_BY_JOBS } from './self-wait-warning.js';
+import { HELD_BY_JOBS } from './held-by-jobs.js';
 
 const CHECK_MS = 1_000;
 /** A younger hold is far from a problem, and its reports would use up the identity's request rate. */

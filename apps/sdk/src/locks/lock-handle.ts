@@ -14,12 +14,15 @@ import {
 } from '../options/option-checks.js';
 import { CONSISTENCY_RULES, consistencyField, type ConsistencyOptions } from '../requests/read-consistency.js';
 import type { RequestPort } from '../requests/request-port.js';
+import type { Work } from '../work/work.js';
 import type { QueueClient } from './queue-client.js';
-import { Lock } from './lock.js';
+import { Lock, lossOf } from './lock.js';
 import { enclosingEntries, runHolding } from './call-chain.js';
 import type { EntryRequest } from './entry-request.js';
 import type { HeldEntry } from './held-entry.js';
 import { checkMaxHold } from './hold-limit.js';
+import { HELD_BY_JOBS } from './held-by-jobs.js';
+import { afterRun, afterThrow, untilLimit } from './interrupted-run.js';
 import { acquireNested, covers } from './nested-acquire.js';
 
 export type AcquireOptions = {
@@ -29,7 +32,7 @@ export type AcquireOptions = {
   readonly signal?: AbortSignal;
   /** Any JSON; shown in listings and in the lock's history. */
   readonly owner?: unknown;
-  /** Ends the hold this long after its grant, even if its holder hangs: `signal` aborts, and the lock passes on. Default: no limit. */
+  /** Ends the hold this long after its grant, even if its holder hangs: `signal` aborts, `run` rejects, and the lock passes on. Default: no limit. */
   readonly maxHoldMs?: number | undefined;
 };
 
@@ -106,6 +109,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
   /**
    * Acquires, runs, releases. The function must watch `signal`: it aborts when the lock is lost. An error of the function is thrown
    * even if the release fails; a release that cannot be confirmed is retried in the background.
+   * @throws as `acquire`; the signal's reason, with `hasRun` and `result`, if it aborted before the function ended or released the lock
    */
   async run<Result>(work: (context: LockContext) => Promise<Result> | Result, options?: Options): Promise<Result> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
@@ -113,15 +117,30 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
     const pending = this.#obtain(options);
     const entry = pending instanceof Promise ? await pending : pending;
     const lock = this.#lockOn(entry, pending, maxHoldMs);
+    // The client has closed since the grant.
+    if (entry.loss !== null) return lock[Symbol.asyncDispose]().then(() => Promise.reject(entry.loss));
     const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
     // A call that re-enters the lock stays in the context that it has.
     const around = pending === entry ? undefined : entry.around;
     const frame = { client: this.queues, entry, work: this.queues.work.add({ name: this.name, hold: entry }) };
+    const running = runHolding(frame, around === undefined ? call : () => around(call));
+    let result: Result;
     try {
-      return await runHolding(frame, around === undefined ? call : () => around(call));
-    } finally {
+      result = await (maxHoldMs === undefined ? running : this.#limit(running, maxHoldMs, lock, frame.work));
+    } catch (error) {
+      const loss = HELD_BY_JOBS.has(entry) ? null : lossOf(lock);
       await lock[Symbol.asyncDispose]();
+      throw loss ? afterThrow(error, loss, lock.signal) : error;
     }
+    let loss = lossOf(lock);
+    try {
+      await lock.release();
+    } catch {
+      // It is retried in the background.
+    }
+    if (loss === null) loss = entry.unnoticedLoss;
+    if (loss && !HELD_BY_JOBS.has(entry)) throw afterRun(loss, { result });
+    return result;
   }
 
   /** Returns the `holders` and the waiters (`queue`), each with its `lease`, `owner`, `mode` and `fencingToken`. */
@@ -167,6 +186,13 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
     const { diagnostics } = this.queues;
     if (diagnostics.hasSubscribers) return diagnostics.observe(request, (traced) => this.#ask(traced, chain));
     return this.#ask(request, chain);
+  }
+
+  #limit<Result>(running: Promise<Result>, maxHoldMs: number, lock: Lock, work: Work): Promise<Result> {
+    return untilLimit(running, this.queues.newLimit(maxHoldMs), () => {
+      work.isOverdue = true;
+      return lossOf(lock) ?? null;
+    });
   }
 
   #maxHoldOf(options: Pick<AcquireOptions, 'maxHoldMs'> | undefined): number | undefined {

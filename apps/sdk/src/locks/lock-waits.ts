@@ -1,7 +1,7 @@
 import { unlessAborted } from '../waiting/races.js';
 import type { Sleeps } from '../waiting/sleeps.js';
 import { DenseSet } from '../work/dense-set.js';
-import { UnavailableError } from '../errors/latchkey-error.js';
+import { ClientClosedError, UnavailableError } from '../errors/latchkey-error.js';
 import { enclosingFrames, type Frame } from './call-chain.js';
 import type { EntryRequest } from './entry-request.js';
 import type { HeldEntry } from './held-entry.js';
@@ -46,6 +46,7 @@ export class Wait {
 export class LockWaits {
   readonly all: DenseSet<Wait> = new DenseSet();
   #allowedMs: (() => number) | null = null;
+  #isClosed = false;
 
   constructor(
     private readonly work: StartedWork,
@@ -55,6 +56,7 @@ export class LockWaits {
   begin(request: EntryRequest, acquire: (wait: Wait) => Promise<HeldEntry>): Promise<HeldEntry> {
     const { signal } = request;
     if (signal?.aborted === true) return Promise.reject(signal.reason);
+    if (this.#isClosed) return Promise.reject(new ClientClosedError());
     return new Promise((resolve, reject) => {
       const onAbort = (): void => wait.giveUp(signal?.reason);
       const end = (): void => {
@@ -86,6 +88,11 @@ export class LockWaits {
   limit(allowedMs: (() => number) | null): void {
     this.#allowedMs = allowedMs;
     if (allowedMs !== null) for (const wait of this.all) void this.#cutShort(wait, allowedMs());
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const wait of this.all) wait.giveUp(new ClientClosedError());
   }
 
   async #cutShort(wait: Wait, allowedMs: number): Promise<void> {

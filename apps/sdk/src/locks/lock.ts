@@ -2,9 +2,17 @@ import { LockNotHeldError } from '../errors/latchkey-error.js';
 import type { HeldEntry } from './held-entry.js';
 import type { HoldLimit } from './hold-limit.js';
 
+/** What ended the hold before its `Lock` was released. Null while it is held, and undefined if it was released in time. */
+export let lossOf: (lock: Lock) => Error | null | undefined;
+
 /** A lock that is held, until `release()`, the end of `await using`, the loss of the session, `maxHoldMs`, or a forced release. */
 export class Lock implements AsyncDisposable {
   #isReleased = false;
+  #lossAtRelease: Error | undefined = undefined;
+
+  static {
+    lossOf = (lock) => (lock.#isReleased ? lock.#lossAtRelease : lock.entry.checkLoss());
+  }
 
   constructor(
     readonly name: string,
@@ -26,7 +34,7 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * Aborts when the lock is lost, before the cluster can grant it to another caller, and when it is released. After a forced release, it aborts as soon as
+   * Aborts when the lock is lost, before the cluster can grant it to another caller, at `close()`, and when it is released. After a forced release, it aborts as soon as
    * this client is notified. Its reason is the error.
    */
   get signal(): AbortSignal {
@@ -49,10 +57,14 @@ export class Lock implements AsyncDisposable {
    * @throws UnavailableError, OutcomeUnknownError if no node confirmed the release in time; it is retried in the background
    */
   release(): Promise<void> {
-    if (!this.#isReleased) this.entry.users -= 1;
+    const { entry } = this;
+    const isFirst = !this.#isReleased;
+    if (isFirst) entry.users -= 1;
     this.#isReleased = true;
     this.ownLimit?.cancel();
-    return this.entry.users === 0 ? this.entry.release() : Promise.resolve();
+    const released = entry.users === 0 ? entry.release() : Promise.resolve();
+    if (isFirst) this.#lossAtRelease = entry.loss ?? undefined;
+    return released;
   }
 
   /** Never throws: a failing release must not hide an error of the block. */

@@ -1,8 +1,11 @@
 import { MAX_HELD_TOKENS } from '@latchkey/contracts';
-import { hasCode } from '../errors/latchkey-error.js';
+import { DeadlockError, hasCode } from '../errors/latchkey-error.js';
 import { namesOf, type EntryTarget, type EntryRequest } from './entry-request.js';
 import type { HeldEntry } from './held-entry.js';
 import type { QueueClient } from './queue-client.js';
+
+const NESTED_ADVICE =
+  'The enclosing call holds this lock: pass { reentrant: true } to share it, or use detached() for a task that it does not await';
 
 /** Whether holding `held` gives everything that `wanted` asks for. */
 export function covers(held: EntryTarget, wanted: EntryTarget): boolean {
@@ -35,12 +38,17 @@ export async function acquireNested(
       if (!mayRecover && !hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) throw error;
     }
   }
+  const heldTokens = chain.slice(-MAX_HELD_TOKENS).map(({ fencingToken }) => fencingToken);
+  const withAdvice = (error: unknown): unknown =>
+    error instanceof DeadlockError && chain.some(({ parts }) => covers(parts, request))
+      ? new DeadlockError(`${error.message}. ${NESTED_ADVICE}`, { details: error.details })
+      : error;
   const wait = (waitMs: number, holding: readonly number[]): Promise<HeldEntry> =>
     queues.acquire({ ...request, waitMs, deadlineMs, kind: { ...request.kind, caller: queues.newCaller(), holding } });
   try {
-    return await wait(leftMs(), heldTokens(request, chain));
+    return await wait(leftMs(), heldTokens);
   } catch (error) {
-    if (deadlockTimeoutMs === 0 || !hasCode(error, 'DEADLOCK')) throw error;
+    if (deadlockTimeoutMs === 0 || !hasCode(error, 'DEADLOCK')) throw withAdvice(error);
   }
   try {
     // Half of the wait at most, so that the deadlock is reported before the other callers in the cycle time out.
@@ -48,11 +56,5 @@ export async function acquireNested(
   } catch (error) {
     if (!hasCode(error, 'LOCK_WAIT_TIMEOUT')) throw error;
   }
-  return wait(leftMs(), heldTokens(request, chain));
-}
-
-function heldTokens(request: EntryRequest, chain: readonly HeldEntry[]): readonly number[] {
-  // `lock(name)` queues behind its own chain: the outer call may not be awaiting it.
-  const blocked = request.kind?.mode === undefined ? chain.filter(({ parts }) => !covers(parts, request)) : chain;
-  return blocked.slice(-MAX_HELD_TOKENS).map(({ fencingToken }) => fencingToken);
+  return wait(leftMs(), heldTokens).catch((error: unknown) => Promise.reject(withAdvice(error)));
 }

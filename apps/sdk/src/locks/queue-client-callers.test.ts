@@ -1,9 +1,7 @@
-import { randomUUID } from 'node:crypto';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { REQUEST_TIMEOUT_MS, SESSION_TTL_MS } from '../test-support/client-world.js';
+import { describe, expect, it } from 'vitest';
+import { REQUEST_TIMEOUT_MS } from '../test-support/client-world.js';
 import { refused } from '../test-support/lease-world.js';
 import { QueueWorld } from '../test-support/queue-world.js';
-import type { EntryRequest } from './entry-request.js';
 
 describe('a second caller of one client', () => {
   it.each([
@@ -59,8 +57,6 @@ describe('a second caller of one client', () => {
   ])('that does not wait still waits for the removal of an entry that no caller awaits (%s)', async (end, open) => {
     const world = new QueueWorld();
     const entry = await world.hold();
-    vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => void vi.restoreAllMocks());
     if (end === 'a release') void entry.release();
     else entry.limitTo(world.queues.newLimit(100));
     await world.pass(100);
@@ -69,37 +65,4 @@ describe('a second caller of one client', () => {
     await world.requests.respond('release');
     expect(world.requests.open).toEqual(end === 'a release' ? ['lockInspect'] : ['acquire']);
   });
-
-  it.each([
-    ['waits', undefined, 1_000, ['lockInspect']],
-    ['gives up', 100, 100, ['lockInspect']],
-    ['waits briefly', undefined, 100, []],
-  ])('that %s behind an old hold reports that to the cluster, or not', async (_, waitMs, ms, open) => {
-    const world = new QueueWorld();
-    await world.hold();
-    await world.pass(20_000);
-    await world.ask({ waitMs });
-    await world.pass(ms);
-    expect(world.requests.open).toEqual(open);
-  });
-
-  it.each<[Partial<EntryRequest>, boolean, number]>([
-    [{}, false, 1],
-    [{}, true, 1],
-    [{ waitMs: SESSION_TTL_MS + 1 }, false, 1],
-    [{ waitMs: SESSION_TTL_MS }, false, 0],
-    [{ space: 'elections' }, true, 0],
-  ])(
-    'with %j, behind a caller with its own entry: %s, causes %i warnings of a nested call',
-    async (request, isOwn, count) => {
-      const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-      onTestFinished(() => warn.mockRestore());
-      // A process gives each warning once.
-      const [world, name] = [new QueueWorld(), randomUUID()];
-      await world.hold({ name, kind: isOwn ? { caller: world.queues.newCaller() } : undefined });
-      await world.ask({ name, ...request });
-      await world.pass(SESSION_TTL_MS);
-      expect(warn).toHaveBeenCalledTimes(count);
-    },
-  );
 });

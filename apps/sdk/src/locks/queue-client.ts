@@ -2,7 +2,7 @@ import { MAX_WAIT_MS, type ClientRequest, type InstanceInfo, type WireQueueEntry
 import type { Sleeps } from '../waiting/sleeps.js';
 import { DenseSet } from '../work/dense-set.js';
 import { ClientClosedError, UnavailableError, hasCode } from '../errors/latchkey-error.js';
-import type { Clock, Timer } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
 import type { AbandonedLeases } from '../session/abandoned-leases.js';
 import type { KeptLease } from '../session/kept-lease.js';
@@ -20,7 +20,6 @@ import { EvictionWatch } from './eviction-watch.js';
 import { LockDiagnostics } from './lock-diagnostics.js';
 import { lockHeldError } from './lock-held.js';
 import { CLEAN_REFUSALS, isGoneAnyway, UnsettledEntry } from './queue-failures.js';
-import { warnOfSelfWait } from './self-wait-warning.js';
 import { nextSession } from './next-session.js';
 
 /** How long after `waitMs` the client still waits for the node's response. */
@@ -39,7 +38,6 @@ export type QueueClientParts = {
   readonly sleeps: Sleeps;
   readonly mutexes: LocalMutexes;
   readonly instance: InstanceInfo | null;
-  readonly sessionTtlMs: number;
   /** Called before a request is bound to the session. */
   readonly sessionNeeded: () => void;
   /** The state of each endpoint, for the message of a time-out. */
@@ -125,6 +123,12 @@ export class QueueClient {
     return this.waits.begin(request, (wait) => this.#acquire(wait));
   }
 
+  /** Refuses all waits and aborts every signal. The entries stay on the cluster until they are released. */
+  stop(): void {
+    this.waits.close();
+    for (const entry of this.#held) entry.stop(new ClientClosedError());
+  }
+
   /** Ends every held entry locally. Revoking the session removes them on the cluster. */
   close(): void {
     this.diagnostics.close();
@@ -139,7 +143,6 @@ export class QueueClient {
     const { waitMs } = request;
     const waitUntilMs = waitMs === undefined ? Number.POSITIVE_INFINITY : this.parts.clock.nowMs() + waitMs;
     const deadlineMs = request.deadlineMs ?? this.deadlineMs(waitMs);
-    const warning = this.#watchSelfWait(request);
     this.waitingCount += 1;
     let guard = NO_GUARD;
     let leavesMutex = true;
@@ -172,16 +175,8 @@ export class QueueClient {
       throw error;
     } finally {
       this.waitingCount -= 1;
-      warning?.cancel();
       if (leavesMutex) guard.leave();
     }
-  }
-
-  #watchSelfWait(request: EntryRequest): Timer | null {
-    const { clock, sessionTtlMs } = this.parts;
-    if (request.space !== 'locks' || (request.waitMs ?? Number.POSITIVE_INFINITY) <= sessionTtlMs) return null;
-    const mayWaitForSelf = this.#callerCount > 0 || this.isEntryInUse(request);
-    return mayWaitForSelf ? warnOfSelfWait(request, this.#held, clock, sessionTtlMs) : null;
   }
 
   /**
@@ -336,6 +331,7 @@ export class QueueClient {
     try {
       await this.parts.requests.call(releaseRequest(entry.parts, lease), { session: lease.id });
     } catch (error) {
+      entry.releaseFailed(error);
       if (isGoneAnyway(error)) return guard.leave();
       // The next caller gets the mutex once it is certain that this entry is gone.
       void this.#leaveQueue(entry.parts, lease, guard);

@@ -1,6 +1,7 @@
 export { LatchkeyModule } from './latchkey.module.js';
 export type { LatchkeyModuleAsyncOptions, LatchkeyModuleOptions, LatchkeyOptionsFactory } from './module-options.js';
 export { LATCHKEY_OPTIONS } from './module-options.js';
+export { enableGracefulShutdown } from './application/graceful-shutdown.js';
 export { LatchkeyHealthIndicator } from './health/latchkey.health.js';
 export { LatchkeyExceptionFilter } from './http/latchkey-exception.filter.js';
 export { LatchkeyTestingModule, type LatchkeyTestingOptions } from './testing/latchkey-testing.module.js';

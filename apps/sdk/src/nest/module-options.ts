@@ -14,12 +14,12 @@ const MAX_SHUTDOWN_TIMEOUT_MS = 24 * 60 * 60 * 1000;
 export const LATCHKEY_OPTIONS = 'LATCHKEY_OPTIONS';
 
 export type LatchkeyModuleOptions = ConnectOptions & {
-  /** How long shutdown waits for decorated methods before it releases their locks anyway. Default 20,000. */
+  /** How long shutdown waits for running work before it aborts its signals and goes on. The work keeps its locks. Default 20,000. */
   readonly shutdownTimeoutMs?: number;
   /** False: this process takes locks and reads settings, but joins no election or partition group, runs no cron job and takes no part in roll-outs. */
   readonly runJobs?: boolean;
   /**
-   * When shutdown stops the jobs and partitions that providers have started through the client. `keep`, the default: after
+   * When shutdown stops the jobs and partitions that providers have started through the client, in place of `waitForClientWork`. `keep`: after
    * the last hook, unless a job has `catchUp: 'all'` or `retry`.
    * `stop`: partitions and jobs with `catchUp` before the first hook, with a wait of up to 2 s. `wait`: all
    * before the first hook, with a wait of up to half of `shutdownTimeoutMs`.
@@ -27,7 +27,7 @@ export type LatchkeyModuleOptions = ConnectOptions & {
   readonly clientJobsAtShutdown?: 'keep' | 'stop' | 'wait';
   /**
    * Stops and awaits all work of the injected client before the shutdown hooks, as `shutdown()` does. No lock is granted once `onApplicationShutdown` begins.
-   * It takes the place of `clientJobsAtShutdown`. Default false.
+   * Default true, unless `clientJobsAtShutdown` is `keep` or `stop`.
    */
   readonly waitForClientWork?: boolean;
 };
@@ -60,16 +60,21 @@ const checkOptions = optionCheck<LatchkeyModuleOptions>('LatchkeyModule.forRoot'
   waitForClientWork: FLAG,
 });
 
+export const waitsForClientWork = ({
+  waitForClientWork,
+  clientJobsAtShutdown = 'wait',
+}: LatchkeyModuleOptions): boolean => waitForClientWork ?? clientJobsAtShutdown === 'wait';
+
 /** @throws InvalidArgumentError for an unknown option, or for a wrong value of one of the module's own */
 export function connectOptionsOf(given: LatchkeyModuleOptions): ConnectOptions {
   const {
     shutdownTimeoutMs = 0,
     runJobs: _runJobs,
-    waitForClientWork = false,
-    clientJobsAtShutdown = waitForClientWork ? 'wait' : 'keep',
+    waitForClientWork,
+    clientJobsAtShutdown = 'wait',
     ...options
   } = checkOptions(given);
-  if (waitForClientWork && clientJobsAtShutdown === 'keep')
+  if (waitForClientWork === true && clientJobsAtShutdown === 'keep')
     throw new InvalidArgumentError(
       "waitForClientWork stops the jobs that clientJobsAtShutdown: 'keep' would keep; remove one",
       {

@@ -12,7 +12,10 @@ describe('heartbeat fallback', () => {
     const { createHeartbeat } = await import('./create-heartbeat.js');
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const endpoints = [await refusingEndpoint()];
-    const heartbeats = [createHeartbeat(endpoints, null, {}, script), createHeartbeat(endpoints, null, {}, script)];
+    const heartbeats = [
+      createHeartbeat(endpoints, null, {}, { script }),
+      createHeartbeat(endpoints, null, {}, { script }),
+    ];
     onTestFinished(() => {
       for (const heartbeat of heartbeats) heartbeat.close();
       warn.mockRestore();

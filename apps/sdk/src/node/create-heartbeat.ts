@@ -1,11 +1,13 @@
 import { lookUpAhead } from '@latchkey/network';
 import type { Heartbeat } from '../ports/heartbeat.js';
 import { MainThreadHeartbeat } from '../session/main-thread-heartbeat.js';
-import { nodeClock } from './node-clock.js';
+import { ProcessHandles } from './process-handles.js';
 import { createSocketConnector } from './socket-connector.js';
 import { WorkerHeartbeat } from './worker-heartbeat.js';
 import { WORKER_SCRIPT } from './worker-script.js';
 import type { Credentials } from '../ports/credentials.js';
+
+type HeartbeatParts = { readonly script?: URL | string | null; readonly handles?: ProcessHandles };
 
 let hasWarned = false;
 
@@ -14,16 +16,16 @@ export function createHeartbeat(
   endpoints: readonly string[],
   clientName: string | null,
   credentials: Credentials,
-  script = WORKER_SCRIPT,
+  { script = WORKER_SCRIPT, handles = new ProcessHandles() }: HeartbeatParts = {},
 ): Heartbeat {
-  const connector = createSocketConnector(clientName ?? undefined);
+  const connector = handles.track(createSocketConnector(clientName ?? undefined));
   const inMainThread = (current = credentials): Heartbeat => {
     lookUpAhead(endpoints);
     return new MainThreadHeartbeat({
       endpoints,
       connector,
       credentials: current,
-      clock: nodeClock,
+      clock: handles.clock,
       random: Math.random,
     });
   };

@@ -8,13 +8,16 @@ const { setTimeout, clearTimeout, setImmediate } = timers;
 const { hrtime } = process;
 const SystemDate = Date;
 
+/** Rounded up: a timer that fires a fraction too early would find its deadline not yet reached, and be set again. */
+export const startTimeout = (delayMs: number, callback: () => void): NodeJS.Timeout =>
+  setTimeout(callback, Math.min(Math.ceil(delayMs), MAX_TIMER_MS));
+
 /** A monotonic clock with the same zero in every thread of the process, unlike `performance.now()`. */
 export const nodeClock: Clock = {
   nowMs: () => Number(hrtime.bigint()) / 1e6,
   wallMs: () => SystemDate.now(),
   setTimer: (delayMs, callback) => {
-    // Rounded up: a timer that fires a fraction too early would find its deadline not yet reached, and be set again.
-    const timer = setTimeout(callback, Math.min(Math.ceil(delayMs), MAX_TIMER_MS));
+    const timer = startTimeout(delayMs, callback);
     return { cancel: () => clearTimeout(timer) };
   },
   defer: (callback) => {

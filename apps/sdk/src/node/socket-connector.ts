@@ -80,6 +80,14 @@ class ClientWebSocket extends NodeWebSocket {
     return this.#wire?.bytesRead ?? 0;
   }
 
+  unref(): void {
+    this.#wire?.unref();
+  }
+
+  takePing(): void {
+    this.onPacket({ type: 'ping' });
+  }
+
   override createSocket(uri: string, protocols: string | string[] | undefined, options: object): unknown {
     if (BunWebSocket !== undefined) return new BunWebSocket(uri, protocols, { ...options, tls: options });
     // The token leaves before the node has named its cluster, so only a certificate can vouch for a remembered address.
@@ -106,7 +114,7 @@ class ClientWebSocket extends NodeWebSocket {
       if (type === 'ping') pingedAtMs = nodeClock.nowMs();
     });
     this.#wire?.on('data', () => {
-      if (nodeClock.nowMs() - pingedAtMs >= pingIntervalMs / 2) this.onPacket({ type: 'ping' });
+      if (nodeClock.nowMs() - pingedAtMs >= pingIntervalMs / 2) this.takePing();
     });
   }
 
@@ -130,6 +138,7 @@ class SocketConnection implements Connection {
    */
   #early: Buffer[] | null = [];
   #isOver = false;
+  #keepsAlive = true;
 
   constructor(
     private readonly socket: Socket,
@@ -171,6 +180,19 @@ class SocketConnection implements Connection {
     return transport instanceof ClientWebSocket ? transport : null;
   }
 
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  unref(): void {
+    this.#keepsAlive = false;
+    if (this.#isOver || this.#early !== null) return;
+    this.#transport?.unref();
+    // engine.io applies the option to its timer at the next ping. The node takes a pong that it has not asked for.
+    Object(this.socket.io.engine).opts.autoUnref = true;
+    this.#transport?.takePing();
+  }
+
   send(frame: RequestFrame): void {
     if (this.#isOver || !this.socket.connected) return;
     this.socket.io.engine.write(messageOf(REQUESTS_EVENT, this.packr.pack(frame)));
@@ -187,6 +209,7 @@ class SocketConnection implements Connection {
   #opened(): void {
     const messages = this.#early ?? [];
     this.#early = null;
+    if (!this.#keepsAlive) this.unref();
     this.listener.opened();
     for (const message of messages) this.#hear(message);
   }

@@ -104,17 +104,3 @@ it('says that the function has run if its record is refused', async () => {
     details: { hasRun: true },
   });
 });
-
-it('still warns of a client that waits for its own lock, if the application names that once/…', async () => {
-  const { cluster, a } = await start();
-  const warn = vi
-    .spyOn(process, 'emitWarning')
-    .mockImplementation(() => undefined)
-    .mockClear();
-  const name = `once/${randomUUID()}`;
-  const held = await a.lock(name).acquire();
-  const waiting = a.lock(name).acquire();
-  await cluster.advanceTime(38_000);
-  await held.release().then(() => waiting);
-  expect(warn.mock.calls).toMatchObject([[expect.stringContaining(name), { code: 'LATCHKEY_SELF_WAIT' }]]);
-});

@@ -16,9 +16,10 @@ import type { KvClient } from '../kv/kv-client.js';
 import type { KvEntry } from '../kv/kv-entry.js';
 import { callFunction, enclosingEntries } from '../locks/call-chain.js';
 import type { HeldEntry } from '../locks/held-entry.js';
+import { afterRun, afterThrow } from '../locks/interrupted-run.js';
 import type { LockContext } from '../locks/lock-handle.js';
 import { exclusiveLock } from '../locks/lock-kinds.js';
-import { HELD_BY_JOBS } from '../locks/self-wait-warning.js';
+import { HELD_BY_JOBS } from '../locks/held-by-jobs.js';
 import { CHECKED_LATER, DURATION, FUNCTION, optionCheck, SIGNAL } from '../options/option-checks.js';
 import { warnOnce } from '../options/option-warnings.js';
 import { ExpiredRecords } from './expired-records.js';
@@ -97,9 +98,12 @@ export class OnceRunner {
       const arrivedAtMs = queued.updatedAt.getTime();
       if (latest !== null && (latest.modRevision !== stored?.modRevision || arrivedAtMs < expiryMs(latest, forMs)))
         return skip(latest, options);
-      const result = await callFunction(core.work, key, entry, () => callJob(work, held));
+      const result = await callFunction(core.work, key, entry, () => callJob(work, held)).catch((error: unknown) => {
+        const loss = entry.checkLoss();
+        throw loss === null ? error : afterThrow(error, loss, held.signal);
+      });
       const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...storableResult(result) };
-      await this.#store(entry, record, signal);
+      await this.#store(entry, record, signal).catch((error: Error) => Promise.reject(afterRun(error, { result })));
       if (forMs !== null) await this.#expired.sweepBeside(key, { atMs: arrivedAtMs, revision: queued.modRevision });
       return record;
     };

@@ -6,7 +6,7 @@ it('limits the warnings of one code, and still emits those of another', () => {
   for (let count = 0; count < 150; count += 1) warnOnce('LATCHKEY_ENDPOINT', `endpoint ${count}`);
   expect(emit).toHaveBeenCalledTimes(100);
 
-  warnOnce('LATCHKEY_SELF_WAIT', 'a lock waits for itself');
-  warnOnce('LATCHKEY_SELF_WAIT', 'a lock waits for itself');
+  warnOnce('LATCHKEY_LISTENER_FAILED', 'a listener failed');
+  warnOnce('LATCHKEY_LISTENER_FAILED', 'a listener failed');
   expect(emit).toHaveBeenCalledTimes(101);
 });

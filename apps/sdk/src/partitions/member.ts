@@ -191,6 +191,10 @@ export class Member {
     await whenAborted(signal);
     // A waiting acquire would queue again under the next session.
     for (const runner of this.runners.values()) runner.stop(signal.reason);
+    // A closed client keeps its session while one of its functions runs. Its other partitions must move meanwhile.
+    if (!core.closing.aborted || !lease.isLive || core.session !== lease || this.#left !== null) return;
+    this.#isHandingOver = true;
+    await this.#publish(lease, new AbortController().signal, undefined).catch(() => undefined);
   }
 
   #follow(names: readonly string[]): void {

@@ -37,6 +37,10 @@ export interface Connection {
    * (FAILURE-MODES 49).
    */
   send(frame: RequestFrame): void;
+  /** Whether it has closed. Only a connection with `unref` has it. */
+  readonly isOver?: boolean;
+  /** Lets the process exit while the connection is open. */
+  unref?(): void;
   /** Closes at once. The listener gets no more calls. */
   close(): void;
 }

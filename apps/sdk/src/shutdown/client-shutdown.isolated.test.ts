@@ -37,21 +37,25 @@ describe('shutdown()', () => {
 
   it('aborts and names what still runs after 20 s, and a second call joins the first', async () => {
     const running = client.lock('slow').run(({ signal }) => whenAborted(signal));
-    await client.lock('kept').acquire();
+    const kept = await client.lock('kept').acquire();
     void client.shutdown();
     const second = client.shutdown({ timeoutMs: 1 });
     expect(await after(19_900, running)).toBe('pending');
     expect(await after(200, second)).toEqual({ unfinished: ['slow', 'kept'] });
-    expect(await after(0, running)).toBeUndefined();
+    expect(await after(0, running)).toBe('CLIENT_CLOSED');
+    expect(await rival.lock('slow').tryAcquire()).not.toBeNull();
+    expect([kept.signal.aborted, await rival.lock('kept').tryAcquire()]).toEqual([true, null]);
+    await kept.release();
+    expect(await rival.lock('kept').tryAcquire()).not.toBeNull();
     expect(warnings()).toEqual([expect.stringMatching(/^LATCHKEY_SHUTDOWN_TIMEOUT .*"slow", "kept"/)]);
   });
 
   it('is cut short by close()', async () => {
-    void client.lock('short').run(() => step);
+    const running = client.lock('short').run(({ signal }) => whenAborted(signal).then(() => 'partial'));
     const stopped = client.shutdown({ timeoutMs: Infinity });
     await pass();
-    await client.close();
-    expect(await stopped).toEqual({ unfinished: ['short'] });
+    await Promise.all([client.close(), expect(running).rejects.toMatchObject({ hasRun: true, result: 'partial' })]);
+    expect(await stopped).toEqual({ unfinished: [] });
   });
 
   it('rejects a waiter after 2 s, and takes it out of the queue', async () => {
@@ -102,7 +106,10 @@ describe('shutdown()', () => {
   });
 
   it('waits for a function that has lost its lock', async () => {
-    void client.lock('lost').run(() => step);
+    client
+      .lock('lost')
+      .run(() => step)
+      .catch(String);
     await pass();
     await cluster.expireSession(client);
     const stopped = client.shutdown();
@@ -148,25 +155,39 @@ describe('shutdown()', () => {
 });
 
 describe('close()', () => {
-  it('frees and names the locks of running functions, and no others', async () => {
-    void client.lock('orders/42').run(() => step);
-    void client.election('leader').run(null, () => step);
-    void client.runOnce('migrate', () => step);
-    void client.timedLock('timed', { ttlMs: 60_000 }).run(() => step);
-    await client.lock('held').acquire();
+  it('returns after 20 s, and keeps the locks of the functions that still run, and no others', async () => {
+    client
+      .lock('orders/42')
+      .run(() => step)
+      .catch(String);
     await client.partitions('feeds', { count: 2, settleMs: 0 }).join(({ name }) => (name === '0' ? step : undefined));
     await pass(5_000);
-    await client.close();
+    const feeds = await rival.partitions('feeds', { count: 2, settleMs: 0 }).join(() => undefined);
+    const closed = client.close();
+    expect(await after(19_900, closed)).toBe('pending');
+    expect(await after(200, closed)).toBeUndefined();
     expect(warnings()).toEqual([
-      expect.stringMatching(
-        /^LATCHKEY_CLOSED_DURING_WORK .* frees "orders\/42", "leader", "once\/migrate", "[^"]*feeds[^"]*0" under .*shutdown\(\)/,
-      ),
+      expect.stringMatching(/^LATCHKEY_SHUTDOWN_TIMEOUT "orders\/42", "[^"]*feeds[^"]*0" did/),
     ]);
-    expect(await rival.lock('orders/42').tryAcquire()).not.toBeNull();
+    expect([await rival.lock('orders/42').tryAcquire(), feeds.owned]).toEqual([null, ['1']]);
+    expect(await after(0, client.lock('new').acquire())).toBe('CLIENT_CLOSED');
+    finish();
+    await pass(1_000);
+    expect([await rival.lock('orders/42').tryAcquire(), feeds.owned.length]).toEqual([expect.anything(), 2]);
+    expect(await rival.instances()).toHaveLength(1);
+  });
+
+  it('frees a hold from acquire() at once', async () => {
+    await client.lock('held').acquire();
+    await client.close();
+    expect(await rival.lock('held').tryAcquire()).not.toBeNull();
   });
 
   it('of a test cluster does not warn', async () => {
-    void client.lock('quiet').run(() => step);
+    client
+      .lock('quiet')
+      .run(() => step)
+      .catch(String);
     await pass();
     await cluster.close();
     expect(warnings()).toEqual([]);

@@ -1,14 +1,16 @@
 import { ownRequestsOf } from '../cron/own-requests.js';
 import { inBackground } from '../waiting/background.js';
+import { untilAborted } from '../waiting/races.js';
 import type { ClientCore } from '../client-core.js';
 import { ClientClosedError, InvalidArgumentError } from '../errors/latchkey-error.js';
 import { perClient } from '../jobs/per-client.js';
+import { enclosingFrames } from '../locks/call-chain.js';
 import type { HeldEntry } from '../locks/held-entry.js';
-import { HELD_BY_JOBS } from '../locks/self-wait-warning.js';
+import { HELD_BY_JOBS } from '../locks/held-by-jobs.js';
 import { DURATION, optionCheck } from '../options/option-checks.js';
 import { warnOnce } from '../options/option-warnings.js';
 import { SHUTDOWN_WAIT_MS, shuttingDown } from '../locks/lock-waits.js';
-import type { Work, WorkFacts } from '../work/work.js';
+import type { Work } from '../work/work.js';
 
 export const DEFAULT_SHUTDOWN_TIMEOUT_MS = 20_000;
 /** A shutdown polls, so that locks and requests need not report their ends to it. */
@@ -16,23 +18,33 @@ const POLL_MS = 10;
 const MAX_NAMES_IN_WARNING = 10;
 
 export type ShutdownOptions = {
-  /** How long running work may take before it is aborted and loses its locks. Default 20,000; `Infinity` for no limit. */
+  /** How long running work may take before its signal aborts and the call returns. It keeps its locks until it ends. Default 20,000; `Infinity` for no limit. */
   readonly timeoutMs?: number | undefined;
 };
 
 export type ShutdownResult = {
-  /** The work that was cut off, by the name of its lock or election, such as `orders/42` or `cron/invoices`. */
+  /** The work that still runs, by the name of its lock or election, such as `orders/42` or `cron/invoices`. */
   readonly unfinished: readonly string[];
 };
 
 const checkOptions = optionCheck<ShutdownOptions>('shutdown', { timeoutMs: DURATION });
 
-/** The two ways to end a client: in order, and at once. */
+/**
+ * The two ways to end a client: `inOrder` lets work finish, and `atOnce` aborts it. Either way the session ends only after the last
+ * function that runs under it.
+ */
 export class ClientShutdown {
   static readonly of: (core: ClientCore) => ClientShutdown = perClient((core) => new ClientShutdown(core));
   #result: Promise<ShutdownResult> | undefined;
+  #ended: Promise<void> | undefined;
   #admitMs = Infinity;
   #unfinished: readonly string[] = [];
+  /** A shutdown takes a hold from `acquire()` or `campaign()` for running work. `close()` is a way to release it. */
+  #keepsHolds = true;
+  /** The functions that have asked for the end, and so may be waiting for it. */
+  readonly #callers = new WeakSet<Work>();
+  /** Aborts when nobody waits for the functions any more. */
+  readonly #patience = new AbortController();
 
   private constructor(private readonly core: ClientCore) {}
 
@@ -46,32 +58,94 @@ export class ClientShutdown {
     // Stored before anything aborts, so that a listener which calls `shutdown()` joins this call.
     this.#result ??= new Promise((resolve) => (begin = () => resolve(this.#drainAndClose(timeoutMs))));
     inBackground(begin);
-    return this.#result;
+    return (await this.unlessCaller(this.#result)) ?? { unfinished: [] };
   }
 
-  atOnce(): Promise<void> {
-    const freed = this.#functions().filter(({ hold }) => hold !== undefined && hold.remainingMs > 0);
-    if (freed.length > 0)
-      warnOnce(
-        'LATCHKEY_CLOSED_DURING_WORK',
-        `close() frees ${listed(freed.map(({ name }) => name))} under a running function, so another process can begin the same work; call shutdown() to wait for it, or set waitForClientWork in Nest`,
-      );
-    return this.#close();
+  async atOnce(timeoutMs: number = DEFAULT_SHUTDOWN_TIMEOUT_MS): Promise<void> {
+    this.#keepsHolds = false;
+    await this.unlessCaller(this.#end(timeoutMs));
+  }
+
+  /** Settles like `end`. Inside a locked function, which `end` waits for, it resolves when the other functions have ended. */
+  async unlessCaller<Result>(end: Promise<Result>): Promise<Result | undefined> {
+    const { work, sleeps } = this.core;
+    const own = enclosingFrames().filter((frame) => work.has(frame.work));
+    if (own.length === 0) return end;
+    for (const frame of own) this.#callers.add(frame.work);
+    while (this.#lockedWork().some((each) => !this.#callers.has(each)))
+      if (!(await sleeps.outlasts(end, POLL_MS))) return end;
+    return undefined;
   }
 
   async #drainAndClose(timeoutMs: number): Promise<ShutdownResult> {
-    const { closing } = this.core;
+    const { closing, queues } = this.core;
+    const startMs = queues.nowMs();
     // A new call gets half of the timeout to finish.
     await this.drain(timeoutMs, timeoutMs / 2);
-    const isCutShort = closing.aborted;
-    const closed = this.#close();
-    if (!isCutShort && this.#unfinished.length > 0)
+    if (!closing.aborted) this.#noteUnfinished();
+    // If `close()` has cut the shutdown short, the rest of the timeout still applies.
+    await this.#end(closing.aborted ? Math.max(0, startMs + timeoutMs - queues.nowMs()) : 0);
+    return { unfinished: this.#unfinished };
+  }
+
+  /** Aborts the work, and closes the client when it has ended. Resolves then, or when the first time limit is over. */
+  #end(timeoutMs: number): Promise<void> {
+    const { core } = this;
+    const giveUp = (): void => this.#patience.abort(null);
+    if (timeoutMs === 0) giveUp();
+    let begin = (): void => undefined;
+    // Stored before anything aborts, so that a listener joins this call.
+    this.#ended ??= new Promise((resolve) => (begin = () => resolve(this.#stopAndClose())));
+    inBackground(begin);
+    if (timeoutMs > 0 && timeoutMs < Infinity && this.#isInUse())
+      void core.sleeps.sleep(timeoutMs, this.#patience.signal).then(giveUp);
+    return this.#ended;
+  }
+
+  async #stopAndClose(): Promise<void> {
+    const { core } = this;
+    core.queues.waits.limit(null);
+    if (!this.#isInUse()) return core.close();
+    core.stop();
+    const { signal } = this.#patience;
+    // The functions start no others, because no lock is granted any more.
+    const functionsEnded = Promise.all(this.#lockedWork().map((each) => each.ended()));
+    if (!signal.aborted) {
+      const ended = untilAborted(functionsEnded, signal);
+      // A function can also become overdue, of which it gives no notice.
+      while (this.#lockedWork().length > 0 && (await core.sleeps.outlasts(ended, POLL_MS)));
+      this.#noteUnfinished();
+    }
+    const { session } = core;
+    const isNeeded = (): boolean => session?.isLive === true && this.#isInUse();
+    if (isNeeded()) return void this.#closeLater(isNeeded);
+    await core.close();
+  }
+
+  /** The client must not keep the process alive for a function that nothing else will ever wake. */
+  async #closeLater(isNeeded: () => boolean): Promise<void> {
+    const { core } = this;
+    const done = core.platform.unref?.(() => core.requests.awaitsAnswers);
+    while (isNeeded() && (await core.sleeps.sleep(POLL_MS)));
+    await core.close();
+    done?.();
+  }
+
+  #noteUnfinished(): void {
+    const isCutShort = this.core.closing.aborted;
+    const functions = isCutShort ? this.#lockedWork() : this.core.work.all;
+    const holds = this.#keepsHolds ? this.#holds().map(({ parts }) => parts) : [];
+    const running = [...functions.filter(isOfApplication).map(({ facts }) => facts), ...holds];
+    this.#unfinished = [...new Set(running.map(({ name }) => name))];
+    if (running.length > 0)
       warnOnce(
         'LATCHKEY_SHUTDOWN_TIMEOUT',
-        `shutdown() cut off ${listed(this.#unfinished)} at its timeout; end each function and release each hold sooner, or raise the timeout`,
+        `${listed(this.#unfinished)} did not end within the shutdown's timeout; a lock stays held until its work or the process ends`,
       );
-    await closed;
-    return { unfinished: this.#unfinished };
+  }
+
+  #isInUse(): boolean {
+    return this.#lockedWork().length > 0 || (this.#keepsHolds && this.#holds().length > 0);
   }
 
   /**
@@ -130,20 +204,8 @@ export class ClientShutdown {
     return hasWork || queues.waits.all.size > 0 || this.#holds().length > 0;
   }
 
-  #close(): Promise<void> {
-    const { core } = this;
-    if (this.#result !== undefined && !core.closing.aborted) {
-      const cutOff = [...this.#functions(), ...this.#holds().map(({ parts }) => parts)];
-      this.#unfinished = [...new Set(cutOff.map(({ name }) => name))];
-    }
-    core.queues.waits.limit(null);
-    return core.close();
-  }
-
-  /** The application's functions that are running. What runs directly under a job's lock is the SDK's own. */
-  #functions(): readonly WorkFacts[] {
-    const all = this.core.work.all.map(({ facts }) => facts);
-    return all.filter(({ isFunction, hold }) => isFunction ?? (hold !== undefined && !HELD_BY_JOBS.has(hold)));
+  #lockedWork(): readonly Work[] {
+    return this.core.work.all.filter(({ facts, isOverdue }) => facts.hold !== undefined && !isOverdue);
   }
 
   /** The locks and leaderships that callers have not released. Work may go on under each of them. */
@@ -151,6 +213,10 @@ export class ClientShutdown {
     return [...this.core.queues.held].filter(({ users, parts }) => users > 0 || parts.space === 'elections');
   }
 }
+
+/** What runs directly under a job's lock is the SDK's own. */
+const isOfApplication = ({ facts: { isFunction, hold } }: Work): boolean =>
+  isFunction ?? (hold !== undefined && !HELD_BY_JOBS.has(hold));
 
 function listed(names: readonly string[]): string {
   const quoted = [...new Set(names)].map((name) => JSON.stringify(name));

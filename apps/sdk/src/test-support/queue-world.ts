@@ -26,7 +26,7 @@ export class QueueWorld {
     this.queues = new QueueClient({
       ...{ clock, requests: this.requests.port, watches: Object({ room: 1 }), instance: null },
       ...{ work: new StartedWork(), sleeps: new Sleeps(clock), mutexes: new LocalMutexes(clock) },
-      ...{ sessionTtlMs: SESSION_TTL_MS, sessionNeeded: () => undefined, whyUnanswered: () => 'no node' },
+      ...{ sessionNeeded: () => undefined, whyUnanswered: () => 'no node' },
       abandoned: { has: () => false, release: this.releaseAbandoned },
       sessions: {
         get live() {

@@ -8,8 +8,8 @@ export type WorkFacts = {
   readonly name: string;
   /** It is a function of the application, so a shutdown that cuts it off names it. */
   readonly isFunction?: boolean;
-  /** What `close()` would free under it. */
-  readonly hold?: { readonly remainingMs: number } | undefined;
+  /** What it runs under. `close()` waits for such work. */
+  readonly hold?: object | undefined;
   /** Present if the work goes on until it is stopped. */
   readonly stop?: (mode: StopMode) => Promise<void>;
   /** Nest calls `stop` before the shutdown hooks even under `keep`. */
@@ -24,6 +24,8 @@ export type WorkFacts = {
 export class Work {
   /** Its position in the register. */
   index = -1;
+  /** Its `maxHoldMs` is over, so `close()` does not wait for it. */
+  isOverdue = false;
   #ended: Promise<void> | undefined;
   #onEnded: (() => void) | undefined;
 

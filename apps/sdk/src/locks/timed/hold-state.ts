@@ -75,6 +75,11 @@ export class HoldState {
     return !this.isEnded;
   }
 
+  /** Why it has ended, other than by this client's release. */
+  checkLoss(): Error | null {
+    return this.isHeld() ? null : this.#loss;
+  }
+
   assertHeld(): void {
     if (!this.isHeld()) throw this.#whyEnded();
   }

@@ -3,6 +3,7 @@ import { hasCode, InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { checked, CHECKED_LATER, optionCheck, REQUIRED_FUNCTION, REQUIRED_TEXT } from '../../options/option-checks.js';
 import { callFunction, enclosingEntries } from '../call-chain.js';
 import type { EntryRequest } from '../entry-request.js';
+import { afterRun, afterThrow } from '../interrupted-run.js';
 import { entryRequest, WAIT_RULES, withoutWait, type AcquireOptions } from '../lock-handle.js';
 import { acquireNested } from '../nested-acquire.js';
 import type { QueueClient } from '../queue-client.js';
@@ -70,6 +71,7 @@ export class TimedLockHandle {
   /**
    * Acquires, runs, releases. The hold is not extended meanwhile: when its time is up, `signal` aborts and the next waiter gets
    * the lock, whether or not the function has returned.
+   * @throws as `acquire`; the signal's reason, with `hasRun` and `result`, if it aborted before the function ended or released the lock
    */
   async run<Result>(
     work: (context: TimedLockContext) => Promise<Result> | Result,
@@ -80,12 +82,20 @@ export class TimedLockHandle {
     const lock = new TimedHold(this.name, state);
     const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
     // The release is part of the work, because the end of the session would not free the hold.
-    return callFunction(this.#client.queues.work, this.name, undefined, async () => {
+    return callFunction(this.#client.queues.work, this.name, state, async () => {
+      let result: Result;
+      let loss: Error | null;
       try {
-        return await (state.around === undefined ? call() : state.around(call));
+        result = await (state.around === undefined ? call() : state.around(call));
+        loss = state.checkLoss();
+      } catch (error) {
+        loss = state.checkLoss();
+        throw loss === null ? error : afterThrow(error, loss, lock.signal);
       } finally {
         await lock[Symbol.asyncDispose]();
       }
+      if (loss !== null) throw afterRun(loss, { result });
+      return result;
     });
   }
 

@@ -105,10 +105,15 @@ export class ClientFactory {
     }
   }
 
-  async close(): Promise<void> {
+  private async close(): Promise<void> {
     factories.delete(this.reference);
-    // If either failed to open, Nest has already reported that.
+    // If it failed to open, Nest has already reported that.
     await (await this.client?.catch(() => undefined))?.close();
+    await this.clientClosed();
+  }
+
+  async clientClosed(): Promise<void> {
+    factories.delete(this.reference);
     await (await this.backend?.catch(() => undefined))?.close();
   }
 

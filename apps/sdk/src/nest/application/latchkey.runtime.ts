@@ -10,7 +10,7 @@ import { Problems } from '../../jobs/problems.js';
 import { Campaign } from '../leader/campaign.js';
 import type { TransactionSource } from '../locks/transactions.js';
 import { logger } from '../logging.js';
-import { LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
+import { LATCHKEY_OPTIONS, waitsForClientWork, type LatchkeyModuleOptions } from '../module-options.js';
 import { SHUTDOWN_WAIT_MS, shuttingDown } from '../../locks/lock-waits.js';
 import { StartedWork } from '../../work/started-work.js';
 import { RunningWork } from '../../work/running-work.js';
@@ -41,7 +41,7 @@ export class LatchkeyRuntime {
     @Inject(ClientFactory) private readonly factory: ClientFactory,
   ) {
     const register = CORES.get(client)?.work ?? new StartedWork();
-    const waitsForClient = options.waitForClientWork === true;
+    const waitsForClient = waitsForClientWork(options);
     this.work = new RunningWork(register, (facts) => facts.endsAtShutdown ?? (waitsForClient && !facts.stop));
     register.ending.signal.addEventListener('abort', () => this.stop());
     if (!this.runsJobs) this.readers?.withdraw();

@@ -5,6 +5,7 @@ import { SHUTDOWN_WAIT_MS, shuttingDown } from '../../locks/lock-waits.js';
 import { ClientShutdown, DEFAULT_SHUTDOWN_TIMEOUT_MS } from '../../shutdown/client-shutdown.js';
 import { RunningWork } from '../../work/running-work.js';
 import { logFailure, logger } from '../logging.js';
+import { waitsForClientWork } from '../module-options.js';
 import { TIMED_OUT, withTimeout } from '../../waiting/races.js';
 import { ClientFactory } from './client-factory.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
@@ -18,9 +19,9 @@ export class Shutdown {
   private readonly steps: readonly (() => Promise<void>)[] = [
     () => this.beforeProvidersAreDestroyed(),
     // Database modules close their pools in `onApplicationShutdown`, which comes next.
-    () => this.drain(),
+    () => this.unlessCaller(this.drain()),
     // Servers and queue workers may have started more calls since.
-    () => this.drainBeforePoolsClose(),
+    () => this.unlessCaller(this.drainBeforePoolsClose()),
     () => this.close(),
   ];
   private readonly stepsByHook = new Map<string, Promise<void> | undefined>();
@@ -65,7 +66,7 @@ export class Shutdown {
     const clientJobs = new RunningWork();
     const stopped = Promise.all([runtime.work.settled(), this.stopClientJobs(clientJobs, timeoutMs / 2)]);
     // Not the whole time: a method may end only when its provider's `onModuleDestroy` tells it to.
-    const isLate = (await withTimeout(stopped, timeoutMs / 2)) === TIMED_OUT;
+    const isLate = (await withTimeout(this.unlessCaller(stopped), timeoutMs / 2)) === TIMED_OUT;
     const labels = [...(isLate ? runtime.work.labels : []), ...clientJobs.labels];
     if (labels.length > 0) logger.warn(`destroying providers although ${labels.join(', ')} is still running`);
     runtime.providersAreGoingDown();
@@ -77,7 +78,7 @@ export class Shutdown {
   private async stopClientJobs(stopping: RunningWork, limitMs: number): Promise<void> {
     const core = CORES.get(this.runtime.client);
     if (core === undefined) return;
-    if (this.runtime.options.waitForClientWork === true) return ClientShutdown.of(core).drain(limitMs, limitMs);
+    if (this.awaitedClient !== undefined) return ClientShutdown.of(core).drain(limitMs, limitMs);
     const mode = this.runtime.options.clientJobsAtShutdown ?? 'keep';
     core.work.shutdown.abort(shuttingDown());
     for (const { facts } of core.work.all) {
@@ -93,7 +94,13 @@ export class Shutdown {
   }
 
   private get awaitedClient(): ClientCore | undefined {
-    return this.runtime.options.waitForClientWork === true ? CORES.get(this.runtime.client) : undefined;
+    return waitsForClientWork(this.runtime.options) ? CORES.get(this.runtime.client) : undefined;
+  }
+
+  /** A locked method that closes the application must not wait for itself. */
+  private async unlessCaller(wait: Promise<unknown>): Promise<void> {
+    const core = CORES.get(this.runtime.client);
+    await (core === undefined ? wait : ClientShutdown.of(core).unlessCaller(wait));
   }
 
   private get remainingMs(): number {
@@ -114,18 +121,25 @@ export class Shutdown {
   private async abandonWork(): Promise<void> {
     const { work, client } = this.runtime;
     if (work.labels.length === 0) return;
-    logger.warn(`shutdownTimeoutMs has passed; releasing the locks of ${work.labels.join(', ')}`);
+    logger.warn(
+      `shutdownTimeoutMs has passed; aborting ${work.labels.join(', ')}, whose locks stay held until the work ends`,
+    );
     work.abandon();
-    await (this.awaitedClient === undefined ? client.close() : client.shutdown({ timeoutMs: 0 }));
+    await (CORES.has(client) ? client.shutdown({ timeoutMs: 0 }) : client.close());
   }
 
   private async close(): Promise<void> {
-    if (this.awaitedClient !== undefined) {
-      clearTimeout(this.deadlineTimer);
-      await this.runtime.client.shutdown({ timeoutMs: this.remainingMs });
-    } else while (this.runtime.work.labels.length > 0) await this.drain();
+    const { client } = this.runtime;
+    if (this.awaitedClient === undefined) await this.unlessCaller(this.drainLateCalls());
     clearTimeout(this.deadlineTimer);
-    await this.runtime.client.close();
-    await this.factory.close();
+    const core = CORES.get(client);
+    if (core === undefined) await client.close();
+    else if (this.awaitedClient === undefined) await ClientShutdown.of(core).atOnce(this.remainingMs);
+    else await client.shutdown({ timeoutMs: this.remainingMs });
+    await this.factory.clientClosed();
+  }
+
+  private async drainLateCalls(): Promise<void> {
+    while (this.runtime.work.labels.length > 0) await this.drain();
   }
 }

@@ -49,7 +49,7 @@ export class LatchkeyExceptionFilter implements ExceptionFilter<LatchkeyError> {
     logger.warn(`${body.statusCode}: ${error.message}`);
     switch (host.getType<string>()) {
       case 'http':
-        return respond(host, body);
+        return respond(host, body, error.hasRun === true);
       case 'graphql':
         throw Object.assign(new Error(body.message), { extensions: { code: body.code, statusCode: body.statusCode } });
       case 'rpc':
@@ -66,11 +66,12 @@ export class LatchkeyExceptionFilter implements ExceptionFilter<LatchkeyError> {
   }
 }
 
-function respond(host: ArgumentsHost, body: Body): void {
+/** @param hasRun a method that has run must not invite a retry */
+function respond(host: ArgumentsHost, body: Body, hasRun: boolean): void {
   const response = host.switchToHttp().getResponse<ServerResponse & Partial<Reply> & { raw?: ServerResponse }>();
   const raw = response.raw ?? response;
   if (raw.headersSent) return void raw.end();
-  const headers = body.statusCode === 503 ? { 'Retry-After': RETRY_AFTER_SECONDS } : {};
+  const headers = body.statusCode === 503 && !hasRun ? { 'Retry-After': RETRY_AFTER_SECONDS } : {};
   // Middleware under Fastify gets Node's own response.
   const reply = response.status?.(body.statusCode);
   if (reply === undefined)

@@ -64,7 +64,7 @@ export class Campaign implements Task {
     if (context === null || context.signal.aborted || context.leadership.remainingMs <= 0) return undefined;
     return this.#work.track(
       label,
-      callFunction(this.host.work.register, this.name, undefined, () => work(context)),
+      callFunction(this.host.work.register, this.name, context.leadership, () => work(context)),
     );
   }
 
