@@ -3,7 +3,8 @@ const VERDICT = { file: 'libs/replica/src/copies/verdict.ts', tests };
 const ROLL_CALL = { file: 'libs/replica/src/copies/roll-call.ts', tests };
 const IDENTITY = { file: 'apps/sdk/src/connection/cluster-identity.ts', tests };
 const RISING = { tests: ['test/e2e/backup/rising-tokens.test.ts'] };
-const RESTORE_JUMP = { file: 'libs/node-service/src/upgrade/restore-jump.ts', ...RISING };
+const UPGRADE = 'libs/node-service/src/upgrade';
+const RESTORE_JUMP = { file: `${UPGRADE}/restore-jump.ts`, ...RISING };
 const RENEW_STORE = 'apps/server/src/standby/copies/renew-store.ts';
 const CASES = { tests: ['test/simulator/copies/copy-watch.test.ts'] };
 const WATCH = { file: 'libs/replica/src/copies/copy-watch.ts', tests };
@@ -184,16 +185,18 @@ export const COPY_MUTANTS = [
   {
     id: 'restored-node-serves-early',
     breaks: 'a write that waits for the first leader precedes the jump',
-    ...RESTORE_JUMP,
+    file: `${UPGRADE}/serving-barrier.ts`,
+    ...RISING,
     find: 'return this.waiting;',
     replace: 'return null;',
   },
   {
     id: 'absent-member-prevents-jump',
-    breaks: 'a restored majority issues old tokens',
-    ...RESTORE_JUMP,
-    find: 'replica.status().connectedPeers.map',
-    replace: 'replica.status().membership.voters.map',
+    breaks: 'a restored majority does not serve',
+    file: `${UPGRADE}/version-floor.ts`,
+    ...RISING,
+    find: '?? Infinity) < this.version;\n    return replica.status().connectedPeers',
+    replace: '?? 0) < this.version;\n    return replica.status().membership.voters',
   },
   {
     id: 'restored-writes-count-as-unissued',
@@ -221,12 +224,12 @@ export const COPY_MUTANTS = [
     replace: '',
   },
   {
-    id: 'dead-process-holds-version',
+    id: 'older-store-loses-history',
     breaks: 'an upgrade after a crash compacts the history of all keys',
     undoes: { release: '0.8.0', fix: 'An upgrade from a killed 0.6 process' },
-    ...WATCH,
-    ...CASES,
-    find: "'stopping' && heartbeat !== null",
-    replace: "'stopping'",
+    file: RENEW_STORE,
+    tests: ['test/simulator/copies/store-repairs.test.ts'],
+    find: 'hasBegun && !verdict.endsLeases',
+    replace: 'hasBegun && cluster.clusterVersion >= 9 && !verdict.endsLeases',
   },
 ];

@@ -1140,14 +1140,6 @@ export const MUTANTS = [
     replace: 'true',
   },
   {
-    id: 'probe-before-the-version-is-raised',
-    breaks: 'the liveness check raises a false alarm',
-    file: 'test/simulator/liveness.ts',
-    tests: ['test/simulator/liveness.test.ts'],
-    find: 'return leaders.some(',
-    replace: 'return leaders.every(',
-  },
-  {
     id: 'stopping-node-counted-on',
     breaks: 'the liveness check raises a false alarm',
     file: 'test/simulator/node/simulated-node.ts',
@@ -1326,14 +1318,6 @@ export const MUTANTS = [
     replace: '',
   },
   {
-    id: 'member-lost-before-the-bootstrap',
-    breaks: 'the liveness check raises a false alarm',
-    file: 'test/simulator/faults/membership-faults.ts',
-    find: 'hasAuthentication(world.plan) && !isRaised',
-    replace: 'false',
-    tests: ['test/simulator/liveness.test.ts'],
-  },
-  {
     id: 'campaign-while-loading',
     breaks: 'a node that cannot renew leases becomes leader, and sessions expire',
     file: 'libs/raft/src/election/election.ts',
@@ -1354,14 +1338,6 @@ export const MUTANTS = [
     file: 'libs/state-machine/src/apply/execute-entry.ts',
     find: 'context.actor = auth',
     replace: 'context.actor ??= auth',
-    tests: ['test/e2e/cluster/shared-entries.test.ts'],
-  },
-  {
-    id: 'shared-entry-before-the-upgrade',
-    breaks: 'the writes of one turn are refused as malformed until every node is upgraded',
-    file: 'libs/node-service/src/cluster/proposer.ts',
-    find: 'this.version.current < BEHAVIOURS.plans',
-    replace: 'false',
     tests: ['test/e2e/cluster/shared-entries.test.ts'],
   },
 ];

@@ -22,6 +22,18 @@ export const INTENDED_BREAKS: readonly IntendedBreak[] = [
       'latchkey up --data: removed',
     ],
   },
+  { surface: 'cli', changelog: '`--kill-after`', reported: [/^latchkey (lock|once) --kill-after: default changed$/] },
+  { surface: 'sdk', changelog: '`latchkey.locks(prefix)`', reported: [/^@latchkey\/sdk\S* \S+\.locks: removed$/] },
+  { surface: 'sdk', changelog: '`@WithLock`', reported: [/^@latchkey\/sdk\/nest WithLock(Options)?: removed$/] },
+  {
+    surface: 'sdk',
+    changelog: '`fencedWrite`',
+    reported: [
+      '@latchkey/sdk fencedWrite(write)(client): changed from FencedClient<Sql>[] to FencedClient<Sql>',
+      '@latchkey/sdk fencedWrite(sql): changed from SqlRunner to Sql',
+    ],
+  },
+  { surface: 'sdk', changelog: '`onSlowInflow`', reported: [/\.onSlowInflow: removed$/] },
 ];
 
 /** Returns a line for each break that the list lacks, and for each item of the list that matches no break. */

@@ -131,9 +131,9 @@ export const FIXES_0_6 = [
     id: 'sync-trusts-comments',
     breaks: 'a sync overwrites a hand edit',
     file: 'libs/node-service/src/config/sync/bases.ts',
-    find: 'if (!hasRecords(reader)) return yield* recordInComments(reader.configHistory, prefix);',
+    find: 'current?.modRevision === revision',
     replace:
-      'return { ...(yield* recordInComments(reader.configHistory, prefix)), head: reader.syncRecords.get(prefix)?.head ?? NO_HEAD };',
+      "current?.modRevision === revision || (current && reader.configHistory.versions(wholeKey).at(-1)?.comment.startsWith('[sync '))",
     tests: ['test/e2e/sync-laws/samples.test.ts', '--testNamePattern=has the comment of a sync'],
     undoes: { release: '0.6.0', fix: 'a sync recognises a hand edit whatever its comment or history' },
   },
