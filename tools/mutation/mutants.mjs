@@ -18,6 +18,7 @@ import { STANDBY_MUTANTS } from './standby-mutants.mjs';
 import { CONNECTION_MUTANTS } from './connection-mutants.mjs';
 import { EARLY_RENEWAL_MUTANTS } from './early-renewal-mutants.mjs';
 import { TAKEOVER_MUTANTS } from './takeover-mutants.mjs';
+import { FIXES_2_0_SECRETS } from './fixes/2.0.0-secrets.mjs';
 import { FIXES_2_0_KEYS_AND_CLIENTS } from './fixes/2.0.0-keys-and-clients.mjs';
 import { FIXES_0_2 } from './fixes/0.2.0.mjs';
 import { FIXES_0_3 } from './fixes/0.3.0.mjs';
@@ -56,6 +57,7 @@ export const MUTANTS = [
   ...CONNECTION_MUTANTS,
   ...EARLY_RENEWAL_MUTANTS,
   ...FIXES_2_0_KEYS_AND_CLIENTS,
+  ...FIXES_2_0_SECRETS,
   ...FIXES_0_2,
   ...FIXES_0_3,
   ...FIXES_0_4,

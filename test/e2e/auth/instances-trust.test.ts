@@ -111,7 +111,7 @@ it('a plan needs no right to write, is audited, and confirms no guess of a secre
   expect((await cluster.audit())[0]).toMatchObject({ identity: 'reviewer', action: 'config.plan', target: 'guess' });
 });
 
-it('a check warns of a secret that would reach a service as its mask, but not of its rotation', async () => {
+it('a check rejects a secret that a service uses without revealing it', async () => {
   const config = admin.config('masked');
   const writes = [{ key: 'db/password', value: 'secret', secret: true }];
   await config.set('db/password', 'plain');
@@ -122,11 +122,7 @@ it('a check warns of a secret that would reach a service as its mask, but not of
     .live('db', { validate: z.object({ password: z.string() }) });
   await (await clientOf('unmasked', 'reveal masked')).config('masked').live('db', { reveal: true });
   const check = await config.rollout(writes, { stages: [], strict: true, ...PATIENT });
-  await expect(check.done()).rejects.toMatchObject({
-    rollout: { warnings: [{ code: 'MASKED', keys: ['db/password'] }] },
-  });
-  await config.apply(writes);
-  expect((await config.plan(writes, PATIENT)).warnings).toEqual([]);
+  await expect(check.done()).rejects.toThrow('db/password is a secret; read it with reveal: true');
 });
 
 it.each(['token', 'role'])(

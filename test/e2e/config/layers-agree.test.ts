@@ -188,7 +188,7 @@ it('a secret object keeps its mask when a field is overridden', async () => {
   await latchkey.config('sealed').set('db', { user: 'a', password: 'b' }, { secret: true });
   await latchkey.config('open').set('db/user', 'z');
   const view = latchkey.layers(['sealed', 'open']);
-  expect(valuesOf(await view.getAll())).toEqual({ db: SECRET_MASK, 'db/user': 'z' });
+  expect(valuesOf(await view.getAll('', { mask: true }))).toEqual({ db: SECRET_MASK, 'db/user': 'z' });
   expect((await view.get('db', REVEAL))?.value).toEqual({ user: 'z', password: 'b' });
 });
 
@@ -203,7 +203,7 @@ it('a last-known-good file that holds replaced settings gives the merged value',
 it('a secret text has no fields', async () => {
   await latchkey.config('vault').set('db', 'password', { secret: true });
   const view = latchkey.layers(['base', 'vault']);
-  expect((await view.get('db/host'))?.value).toBe(SECRET_MASK);
+  expect((await view.get('db/host', { mask: true }))?.value).toBe(SECRET_MASK);
   expect(await view.get('db/host', REVEAL)).toBeNull();
 });
 

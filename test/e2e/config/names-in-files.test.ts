@@ -52,9 +52,11 @@ it('runs a command with names that differ only in case', async () => {
     expect(await outputOf(`config exec exec${flag} -- printenv HTTP_PROXY http_proxy`)).toBe('a\nb\n');
 });
 
-it('runs a command with the settings below a secret, without revealing it', async () => {
+it('runs no command with the settings below a secret, unless it reveals that', async () => {
   await (await namespaceWith('below', { 'db/host': 'h' })).set('db', 'password', { secret: true });
-  expect(await outputOf('config exec below/db/ -- printenv DB_HOST')).toBe('h\n');
+  expect(await outputOf('config exec below/db/ --reveal -- printenv DB_HOST')).toBe('h\n');
+  const refused = await runCli(cluster.endpoints, 'config exec below/db/ -- printenv DB_HOST'.split(' '));
+  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('pass --reveal') });
 });
 
 it("runs a command with a setting whose variable name an object's field also has", async () => {

@@ -31,7 +31,7 @@ async function namespaceWith(schemas: object = {}, values: object = {}): Promise
 const importInto = (config: ConfigClient, file: object, options: ConfigImportOptions = {}) =>
   config.import(JSON.stringify(file), { format: 'json', ...options });
 const valuesOf = async (config: ConfigClient): Promise<object> =>
-  Object.fromEntries((await config.getAll()).map(({ key, value }) => [key, value]));
+  Object.fromEntries((await config.getAll('', { mask: true })).map(({ key, value }) => [key, value]));
 const keysOf = async (config: ConfigClient): Promise<string> => Object.keys(await valuesOf(config)).join(' ');
 
 describe('under a schema', () => {

@@ -190,7 +190,7 @@ it('does not receive a secret until it is revealed, and keeps an edited one secr
   expect(await ui.page.evaluate('JSON.stringify(sessionStorage)')).not.toContain('hunter');
   await save(ui);
   expect(await ui.page.content()).not.toContain('hunter');
-  expect((await config.get('password'))?.value).toBe('********');
+  expect((await config.get('password', { mask: true }))?.value).toBe('********');
   expect((await config.get('password', { reveal: true }))?.value).toBe('hunter3');
 });
 
@@ -200,7 +200,7 @@ it('turns a plain setting into a secret', async () => {
   const ui = await openSetting('vault/token');
   await ui.field('Secret').check();
   await save(ui);
-  expect((await config.get('token'))?.value).toBe('********');
+  expect((await config.get('token', { mask: true }))?.value).toBe('********');
   expect((await config.get('token', { reveal: true }))?.value).toBe('plain');
 });
 

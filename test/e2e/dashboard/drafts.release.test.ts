@@ -114,7 +114,7 @@ it('keeps a draft over a reload, without its secrets, and resolves concurrent ch
   await ui.button('Keep theirs').click();
   await save(ui);
   expect(await stored('race')).toEqual({ a: 2, password: 'hunter3' });
-  expect((await config.get('password'))?.value).toBe('********');
+  expect((await config.get('password', { mask: true }))?.value).toBe('********');
 });
 
 it('edits schemas, and shows their violations and other refusals at the keys', async () => {

@@ -191,7 +191,8 @@ describe('a canary', () => {
     const writes = [{ key: 'limits/password', value: 'new', secret: true }];
     const rollout = await fleet.finish(fleet.config.rollout(writes, { stages: ['100%'] }));
     await fleet.pass();
-    expect([revealing.live.value['password'], masked.live.value['password']]).toEqual(['new', '********']);
+    expect(revealing.live.value['password']).toBe('new');
+    expect(() => masked.live.value['password']).toThrow('is a secret');
     await fleet.finish(rollout.promote());
     await fleet.pass();
     expect([revealing.applied, masked.applied]).toEqual([

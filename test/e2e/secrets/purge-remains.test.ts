@@ -39,11 +39,11 @@ async function followProcedure(storage: 'postgres' | 'embedded'): Promise<void> 
     return Object.entries(texts).flatMap(([name, text]) => (holds(text, LEAKED) ? name : []));
   };
   const lasting = ['store', 'stoppedService'];
-  const untilCompaction = ['revision', 'diff', 'newBackup', ...views, ...lasting];
+  const untilCompaction = ['diff', 'newBackup', ...views, ...lasting];
 
   expect(await places()).toEqual(expect.arrayContaining(['runningService', 'rollout']));
   await config.set('password', 'a new one', { secret: true });
-  await expect.poll(places).toEqual(['history', ...untilCompaction]);
+  await expect.poll(places).toEqual(untilCompaction);
   expect(await cli('config purge app/password')).toContain('latchkey compact');
   expect(await places()).toEqual(untilCompaction);
   await cli('compact --keep 0');

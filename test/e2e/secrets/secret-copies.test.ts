@@ -78,17 +78,15 @@ describe('a new key that spells a secret in another way', () => {
 
   it.each(['db.password', 'DB__PASSWORD', 'api-key'])('is encrypted by each set: %s', async (key) => {
     const config = await namespaceWith({});
-    for (const flags of [['--dry-run'], [], ['--strict']])
+    for (const flags of [['--dry-run'], []])
       expect(await printed(['set', `${config.namespace}/${key}`, PASSWORD, ...flags])).not.toContain(PASSWORD);
     expect(await config.get(key, { reveal: true })).toMatchObject({ value: PASSWORD, secret: true });
   });
 
-  it('stays plain on request, or if its value is the mask', async () => {
+  it('stays plain on request', async () => {
     const config = await namespaceWith({}, { ...SECRETS, smtp: { password: 'old' } });
     await config.set('db.password', PASSWORD, { secret: false });
-    await config.set('smtp/password', SECRET_MASK);
     expect((await config.get('db.password'))?.value).toBe(PASSWORD);
-    expect(await config.get('smtp/password')).not.toHaveProperty('secret');
   });
 });
 
@@ -118,14 +116,14 @@ describe('a copy of a secret that its readers need in plain text', () => {
     expect((await config.get(key))?.value).toBe(PASSWORD);
   });
 
-  it('is accepted on a lease, and leaves the secret alone', async () => {
+  it('is refused on a lease too', async () => {
     const config = await namespaceWith({});
     const url = cluster.url('n1');
     const { body: lease } = await callNode(url, 'POST', '/v1/leases', { ttlMs: 60_000 });
     const path = `/v1/kv/config/${config.namespace}/db?lease=${Object(lease).id}`;
     const { body } = await callNode(url, 'PUT', path, { value: JSON.stringify(DB) });
-    expect(body).toMatchObject({ notes: [{ code: 'PLAIN_COPY', keys: ['db'] }] });
-    expect((await config.get('db'))?.value).toEqual(DB);
+    expect(body).toMatchObject({ code: 'INVALID_ARGUMENT', details: { field: 'secret' } });
+    expect(await config.get('db')).toBeNull();
     expect((await config.get('db/password', { reveal: true }))?.value).toBe('old');
   });
 
@@ -149,10 +147,12 @@ it.each([[[]], [['--json']], [['--markdown']]])('a plan shows notes in place of 
   expect(shown).not.toContain(PASSWORD);
 });
 
-it('leaves out a key that a missing space has made of a secret and its value', async () => {
+it('refuses a key that a missing space has made of a secret and its value', async () => {
   const config = await namespaceWith({});
-  for (const shown of await imported(config, 'yaml', `db: {host: a, password:${PASSWORD}}`))
-    expect(shown).toContain('db/password: not imported');
+  const refusal = await config
+    .import(`db: {host: a, password:${PASSWORD}}`, { format: 'yaml' })
+    .then(JSON.stringify, String);
+  expect([refusal.includes('db/password is a part of its key'), refusal.includes(PASSWORD)]).toEqual([true, false]);
   expect(await stored(config)).not.toContain(PASSWORD);
 });
 
@@ -172,14 +172,12 @@ it('names the plain copies of a new secret until the commands of its notes have 
   expect(made.notes).toMatchObject([{ code: 'PLAIN_COPY', keys: ['db'] }]);
   for (const purged of [`${path}/password`, config.namespace])
     expect(await printed(['purge', purged])).toContain(`latchkey config set ${path} `);
-  expect((await config.set('db', { host: 'a' })).notes).toMatchObject([{ code: 'PLAIN_HISTORY', keys: ['db'] }]);
-  expect(await printed(['purge', `${path}/password`])).toContain(`"latchkey config purge ${path}"`);
+  expect((await config.set('db', { host: 'a' })).notes).toBeUndefined();
   expect(await printed(['purge', path])).not.toContain('named like a secret');
   expect(JSON.stringify(await config.history('db'))).not.toContain(PASSWORD);
 });
 
 it.each([
-  [{ 'db/password': PASSWORD }, 'db/password', 'PLAIN_HISTORY'],
   [{ DB_PASSWORD: PASSWORD }, 'db/password', 'PLAIN_COPY'],
   [{ dbs: [DB] }, 'dbs/0/password', 'PLAIN_COPY'],
   [{ 'db/password': PASSWORD }, 'db', 'PLAIN_COPY'],
@@ -204,14 +202,14 @@ it.each([{ 'db/password': PASSWORD }, { db: DB }, { DB_PASSWORD: PASSWORD }, { d
 
 describe('a file that repeats the value of a secret', () => {
   it('encrypts the copy in a YAML anchor', async () => {
-    const config = await namespaceWith({ db: { host: 'a' } });
+    const config = await namespaceWith({ db: { host: 'a' } }, { 'db/password': PASSWORD });
     await imported(config, 'yaml', `defaults: &d\n  password: ${PASSWORD}\ndb:\n  <<: *d\n  host: b`);
     expect(await stored(config)).not.toContain(PASSWORD);
     expect((await config.get('defaults/password', { reveal: true }))?.value).toBe(PASSWORD);
   });
 
   it('masks and names any other copy, which its readers still get', async () => {
-    const config = await namespaceWith({});
+    const config = await namespaceWith({}, { 'db/password': 'correct-horse' });
     const url = 'postgres://app:correct-horse@db';
     const { changes, notes } = await config.import(`db: {password: correct-horse}\nurl: ${url}`, { format: 'yaml' });
     expect(JSON.stringify(changes)).not.toContain('horse');

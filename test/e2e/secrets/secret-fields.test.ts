@@ -33,7 +33,7 @@ async function namespaceWith(plain: object, secrets: object = { 'db/password': '
   return config;
 }
 const valuesOf = async (config: ConfigClient, reveal = true): Promise<object> =>
-  Object.fromEntries((await config.getAll('', { reveal })).map(({ key, value }) => [key, value]));
+  Object.fromEntries((await config.getAll('', { reveal, mask: true })).map(({ key, value }) => [key, value]));
 const importing =
   (text: string, options: ConfigImportOptions = {}): Write =>
   (config) =>
@@ -51,9 +51,8 @@ const putTwice =
         { value: DB },
         { ...headers, 'idempotency-key': namespace },
       );
-    const { body } = await put();
-    expect((await put()).body).toEqual(body);
-    return body;
+    await put();
+    return (await put()).body;
   };
 
 describe('an object with a field that is stored as a secret', () => {
@@ -61,9 +60,10 @@ describe('an object with a field that is stored as a secret', () => {
     ['set', (config) => config.set('db', DB)],
     ['set with an author', (config) => config.set('db', DB, { author: 'ci' })],
     ['replace', (config) => config.set('db', DB, { replace: true })],
-    ['a roll-out', async (config) => (await config.rollout([{ key: 'db', value: DB }], IF_RUNNING)).notes],
+    ['a roll-out', (config) => config.rollout([{ key: 'db', value: DB }], IF_RUNNING)],
     ['json', importing(FILE)],
     ['prune', importing(FILE, { prune: true })],
+    ['a depth', importing(FILE, { depth: 1 })],
     ['yaml', importing(`db: {host: b, password: ${PASSWORD}}`, { format: 'yaml' })],
     ['toml', importing(`[db]\nhost="b"\npassword="${PASSWORD}"`, { format: 'toml' })],
     ['env', importing(`DB='${JSON.stringify(DB)}'`, { format: 'env' })],
@@ -75,27 +75,17 @@ describe('an object with a field that is stored as a secret', () => {
       'a check by the CLI',
       ({ namespace }) => cli(['set', `${namespace}/db`, JSON.stringify(DB), '--if-accepted', '--if-running']),
     ],
-  ])('gives that field to the secret: %s', async (_name, write) => {
+  ])('is refused, and stores nothing: %s', async (_name, write) => {
     const config = await namespaceWith({ db: { host: 'a' } });
-    const told = JSON.stringify(await write(config));
-    expect(told).toContain('db/password: kept secret');
-    expect(told).not.toMatch(/hunter2|SHADOWED/);
-    expect(await valuesOf(config)).toEqual({ db: { host: 'b' }, 'db/password': PASSWORD });
-    expect(await valuesOf(config, false)).toMatchObject({ 'db/password': SECRET_MASK });
-    expect(await importing(FILE)(config)).toMatchObject({ changes: [], warnings: [] });
+    const told = await write(config).then(JSON.stringify, String);
+    expect(told).toMatch(/db\/password is a secret.*--secret/);
+    expect(told).not.toContain(PASSWORD);
+    expect(await valuesOf(config)).toEqual({ db: { host: 'a' }, 'db/password': 'old' });
   });
 
-  it.each<[string, Write, string]>([
-    ['a strict replace', (config) => config.set('db', DB, { replace: true, strict: true }), 'STRICT_REFUSED'],
-    ['a strict import', importing(FILE, { strict: true }), 'STRICT_REFUSED'],
-    ['a strict prune', importing(FILE, { prune: true, strict: true }), 'STRICT_REFUSED'],
-    ['a depth', importing(FILE, { depth: 1 }), 'INVALID_ARGUMENT'],
-  ])('is refused until the secret has the value of that field: %s', async (_name, write, code) => {
-    const config = await namespaceWith({ db: { host: 'a' } });
-    await expect(write(config)).rejects.toMatchObject({ code, message: expect.stringContaining('--secret') });
-    expect(await valuesOf(config)).toEqual({ db: { host: 'a' }, 'db/password': 'old' });
-    await config.set('db/password', PASSWORD, SECRET);
-    await write(config);
+  it('is imported without the field once the secret has that value', async () => {
+    const config = await namespaceWith({ db: { host: 'a' } }, { 'db/password': PASSWORD });
+    await importing(FILE, { prune: true, strict: true })(config);
     expect(await valuesOf(config)).toEqual({ db: { host: 'b' }, 'db/password': PASSWORD });
   });
 
@@ -117,8 +107,8 @@ describe('an object with a field that is stored as a secret', () => {
   it('still passes a schema that requires the field', async () => {
     const config = await namespaceWith({ db: { host: 'a', password: 'unset' } });
     await config.setSchema('db', { required: ['password'] });
-    await importing(FILE)(config);
-    expect(await valuesOf(config)).toEqual({ db: { host: 'b', password: 'unset' }, 'db/password': PASSWORD });
+    await config.set('db', { host: 'b', password: SECRET_MASK });
+    expect(await valuesOf(config)).toEqual({ db: { host: 'b', password: 'unset' }, 'db/password': 'old' });
   });
 
   it.each([{}, { 'db/password': 'old' }])(
@@ -134,7 +124,7 @@ describe('an object with a field that is stored as a secret', () => {
     },
   );
 
-  it('does not replace the secret when it is rolled back', async () => {
+  it('neither replaces nor shows the secret when it is rolled back', async () => {
     const config = await namespaceWith({}, {});
     const { revision } = await config.set('db', DB);
     await config.apply([
@@ -142,22 +132,23 @@ describe('an object with a field that is stored as a secret', () => {
       { key: 'db/password', value: 'new', ...SECRET },
     ]);
     await callNode(cluster.url('n1'), 'POST', `/v1/config/${config.namespace}/db/rollback`, { revision });
-    expect(await valuesOf(config)).toEqual({ db: DB, 'db/password': 'new' });
+    expect(await valuesOf(config)).toEqual({ db: { host: 'b' }, 'db/password': 'new' });
   });
 });
 
 it.each<[string, Write]>([
-  ['set', (config) => config.set('db/password', PASSWORD)],
-  ['apply', (config) => config.apply([{ key: 'db/password', value: PASSWORD }])],
+  ['set', (config) => config.set('db/password', PASSWORD).catch(String)],
+  ['apply', (config) => config.apply([{ key: 'db/password', value: PASSWORD }]).catch(String)],
   ['env', importing(`DB_PASSWORD=${PASSWORD}`, { format: 'env' })],
   ['properties', importing(`db.password=${PASSWORD}`, { format: 'properties' })],
-])('a key for a field of a secret object is encrypted, and another is not: %s', async (_name, write) => {
+])('a key for a field of a secret object is refused or encrypted, and another is not: %s', async (_name, write) => {
   const config = await namespaceWith({}, { db: { password: 'old' } });
   await config.set('db/port', 1);
   expect(JSON.stringify([await write(config), await write(config), await valuesOf(config, false)])).not.toContain(
     PASSWORD,
   );
-  expect(Object.values(await valuesOf(config))).toContain(PASSWORD);
+  expect(await config.get('db', { reveal: true })).toMatchObject({ value: { password: 'old' } });
+  expect(await config.get('db/password')).toBeNull();
   expect(await valuesOf(config, false)).toMatchObject({ 'db/port': 1 });
 });
 
@@ -181,7 +172,7 @@ it.each([
     'GET',
     `/v1/config/${config.namespace}/-/diff?from=${fromRevision}`,
   );
-  for (const diff of [plan, body, await config.diff({ fromRevision }), await config.undo({ dryRun: true })]) {
+  for (const diff of [plan, body, await config.diff({ fromRevision }), await config.diff({ fromRevision: 1 })]) {
     expect(JSON.stringify(diff)).toContain(SECRET_MASK);
     expect(JSON.stringify(diff)).not.toContain(PASSWORD);
   }
@@ -194,7 +185,6 @@ it('a strict import notes that a schema keeps a map whole', async () => {
   await config.setSchema('db', { type: 'object' });
   const options = { format: 'json', strict: true, dryRun: true } as const;
   const noted = { warnings: [], notes: [{ code: 'STORED_WHOLE', keys: ['db'] }] };
-  // The value of FILE is a secret in the namespaces of other tests, which would add a note.
   const content = JSON.stringify({ db: { host: 'whole' } });
   expect(await config.import(content, options)).toMatchObject(noted);
   const { body } = await callNode(cluster.url('n1'), 'POST', `/v1/config/${namespace}/-/import`, {

@@ -132,31 +132,6 @@ it("a diff says secret exactly where it masks, and shows another number's value"
   );
 });
 
-it.each([
-  ['db', 'db/password'],
-  ['db/password', 'DB_PASSWORD'],
-])('a key that was encrypted because of %s takes plain writes after that secret is restored', (secret, key) => {
-  const restorations = fc.array(fc.constantFrom('set', 'undo', 'rollback'), { minLength: 1, maxLength: 3 });
-  return fc.assert(
-    fc.asyncProperty(restorations, async (ways) => {
-      const config = newNamespace();
-      const create = () => config.set(secret, { password: KEPT }, SECRET);
-      await create();
-      const { revision } = await config.set(key, DEFAULT);
-      for (const way of ways) {
-        await config.delete(secret);
-        if (way === 'rollback') {
-          await config.delete(key);
-          await config.rollbackAll({ toRevision: revision });
-        } else await (way === 'set' ? create() : config.undo());
-        await config.set(key, way);
-        expect(await config.get(key, { reveal: true })).toMatchObject({ value: way, secret: true });
-      }
-    }),
-    { ...RUNS, numRuns: 10 },
-  );
-});
-
 const PATH_AS_NAME = { 'db/password': DEFAULT };
 const FLAG = { state: 'ENABLED', defaultVariant: 'on', variants: { on: true }, db: { password: DEFAULT } };
 
@@ -164,10 +139,10 @@ it.each<[string, (config: ConfigClient) => Promise<unknown>]>([
   ['strict', (config) => config.set('shop', PATH_AS_NAME, { strict: true })],
   ['depth', (config) => config.import(JSON.stringify({ shop: PATH_AS_NAME }), { format: 'json', depth: 1 })],
   ['flagd', (config) => config.import(JSON.stringify({ flags: { shop: FLAG } }), { format: 'flagd' })],
-])('a guarded write drops a field that no release has refused, and keeps the secret: %s', async (_name, write) => {
+])('a field that is named by a path, or is no part of a flag, replaces no secret either: %s', async (_name, write) => {
   const config = newNamespace();
   await config.set('shop/db/password', KEPT, SECRET);
-  expect(JSON.stringify(await write(config))).toContain('SECRET_UNCHANGED');
+  await expect(write(config)).rejects.toThrow('shop/db/password is a secret');
   expect(await config.get('shop/db/password', { reveal: true })).toMatchObject({ value: KEPT, secret: true });
   expect(JSON.stringify(await config.getAll())).not.toContain(DEFAULT);
 });

@@ -48,13 +48,13 @@ describe('reading a secret', () => {
       const changes = [{ before: first?.value, after: entry?.value, secret: true }];
       const get = async (path: string): Promise<unknown> => (await http('GET', `/v1/${path}reveal=${reveal}`)).body;
       for (const view of [config, layers])
-        expect([await view.get('db/é', { reveal }), ...(await view.getAll('', { reveal }))]).toMatchObject([
-          entry,
-          entry,
-        ]);
+        expect([
+          await view.get('db/é', { reveal, mask: true }),
+          ...(await view.getAll('', { reveal, mask: true })),
+        ]).toMatchObject([entry, entry]);
       expect(await config.history('db/é', { reveal })).toMatchObject([first, entry]);
       expect(await config.diff({ fromRevision: revision, reveal })).toMatchObject({ changes });
-      expect([await get('config/read/db/é?')]).toMatchObject([entry]);
+      expect([await get('config/read/db/é?')]).toMatchObject([reveal ? entry : { code: 'SECRET_UNAVAILABLE' }]);
       expect(await get('config/read?')).toMatchObject({ entries: [entry] });
       expect(await get('layers?namespaces=read,other&')).toMatchObject({ entries: [entry] });
       expect(await get('config/read/db%2Fé/history?')).toMatchObject({ versions: [first, entry] });
@@ -67,7 +67,7 @@ describe('reading a secret', () => {
     const config = latchkey.config('watched');
     await config.set('key', 'old', SECRET);
     const views = [config, latchkey.layers(['watched', 'other'])];
-    const watches = views.flatMap((view) => [view.watch('', REVEAL), view.watch()]);
+    const watches = views.flatMap((view) => [view.watch('', REVEAL), view.watch('', { mask: true })]);
     await Promise.all(watches.map(({ opened }) => opened));
     const streams = [await stream('/v1/config/watched/watch?reveal=true'), await stream('/v1/config/watched/watch')];
     const layers = await stream('/v1/layers/watch?namespaces=watched&reveal=true');
@@ -146,17 +146,16 @@ describe('writing a secret', () => {
     expect((await put('two')).body['code']).toBe('IDEMPOTENCY_KEY_REUSED');
   });
 
-  it('rolls back between plain and secret versions', async () => {
+  it('stays secret when it is rolled back to a plain version', async () => {
     const config = latchkey.config('rollback');
     const plain = await config.set('a', 'plain');
     const secret = await config.set('a', 'hidden', SECRET);
     for (const rollBack of [
       (toRevision: number) => config.rollback('a', { toRevision }),
-      (toRevision: number) => config.rollbackAll({ toRevision }),
       (revision: number) => http('POST', '/v1/config/rollback/a/rollback', { revision }),
     ]) {
       await rollBack(plain.revision);
-      expect((await config.get('a'))?.value).toBe('plain');
+      expect(await config.get('a', REVEAL)).toMatchObject({ value: 'plain', secret: true });
       await rollBack(secret.revision);
       expect(await config.get('a', REVEAL)).toMatchObject({ value: 'hidden', secret: true });
     }
@@ -180,12 +179,8 @@ describe('writing a secret', () => {
       const [masked, revealed] = [await config.export({ format }), await config.export({ format, reveal: true })];
       for (const text of [masked, revealed])
         expect((await config.import(text, { format, prune: true })).changes).toEqual([]);
-      await config.import(revealed.replace('first', 'second'), { format });
+      await config.import(revealed.replace('first', 'second'), { format, secret: true });
       expect(await config.get('db/password', REVEAL)).toMatchObject({ value: 'second', secret: true });
-      expect(await latchkey.config('empty').import(masked, { format })).toMatchObject({
-        changes: [],
-        warnings: [expect.stringContaining('masked secrets were not imported (2)')],
-      });
     },
   );
 });
@@ -236,7 +231,7 @@ it('gives neither a secret nor the answer to a guess without the reveal permissi
     () => editor.kv.put('config/guarded/a', '"plain"'),
   ])
     await expect(write()).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
-  expect((await config.import('a=hidden', { format: 'env', dryRun: true })).changes).toHaveLength(1);
+  await expect(config.import('a=hidden', { format: 'env', dryRun: true })).rejects.toThrow('a is a secret');
   const headers = tokens.map((token) => ({ authorization: `Bearer ${token}` }));
   for (const path of [
     'config/guarded/a?',

@@ -84,7 +84,7 @@ describe('with TLS and authentication', () => {
     const setting = { namespace, key: 'password' };
     for (const client of clients) {
       expect(client.socket.connected).toBe(true);
-      expect(await client.call('config:get', setting)).toMatchObject({ value: '********' });
+      await expect(client.call('config:get', setting)).rejects.toThrow('SECRET_UNAVAILABLE');
       await expect(client.call('config:get', { ...setting, reveal: true })).rejects.toThrow('PERMISSION_DENIED');
       await expect(client.call('config:delete', setting)).rejects.toThrow('PERMISSION_DENIED');
       await expect(client.call('config:watch', { namespace: 'other', snapshot: true })).rejects.toThrow(

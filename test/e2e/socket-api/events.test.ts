@@ -162,10 +162,10 @@ describe('a watch of settings', () => {
     await masked.call('config:set', write);
     for (const [client, reveal] of cases) await client.call('config:watch', { namespace, reveal, snapshot: true });
     await masked.call('config:set', write);
+    expect(await revealed.call('config:get', { namespace, key: 'a', reveal: true })).toMatchObject({ value: 'plain' });
     for (const [client, reveal, value] of cases) {
       await client.expectEvents('config:reset', [{ entries: [{ value, secret: true }] }]);
       await client.expectChanges([{ value, previous: value, secret: true }]);
-      expect(await client.call('config:get', { namespace, key: 'a', reveal })).toMatchObject({ value });
       expect(await client.call('config:list', { namespace, reveal })).toMatchObject({ entries: [{ value }] });
     }
   });

@@ -173,7 +173,10 @@ it('reads only the changed keys for the plan of one file, unless another value c
   onTestFinished(() => getAll.mockRestore());
   const change = { key: 'limits/max', type: 'changed', before: 5, after: 6 } as const;
   expect((await readEffects(team.person, team.app, [change])).effects).toMatchObject([{ before: 5, after: 6 }]);
-  expect(getAll.mock.calls).toEqual([['limits/max'], ['limits/max']]);
+  expect(getAll.mock.calls).toEqual([
+    ['limits/max', { mask: true }],
+    ['limits/max', { mask: true }],
+  ]);
 
   await team.person.config(team.base).set('limits/max', 777);
   await team.config.set('LIMITS_MAX', 777, { secret: true });

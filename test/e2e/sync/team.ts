@@ -55,7 +55,9 @@ export function useTeams() {
       deploy: (...words: string[]) => cli(tokens.deploy, words),
       byHand: (...words: string[]) => cli(personToken, words),
       stored: async (namespace = app) =>
-        Object.fromEntries((await person.config(namespace).getAll()).map(({ key, value }) => [key, value])),
+        Object.fromEntries(
+          (await person.config(namespace).getAll('', { mask: true })).map(({ key, value }) => [key, value]),
+        ),
       /** An instance that reads `limits` through both layers. `seen` has every value that it has applied. */
       async serve(options: LiveOptions<object> = {}) {
         const seen: object[] = [];

@@ -33,8 +33,8 @@ export async function tourSecrets(api: CheckedApi): Promise<void> {
   const [namespace, key] = ['vault', 'password'];
   const { revision } = await api.ok('setSetting', { namespace, key, body: { value: 'a', secret: true } });
   await api.ok('changeSettings', { namespace, body: { changes: [{ key, value: 'b', secret: true }] } });
+  await api.ok('getSetting', { namespace, key, reveal: true });
   for (const reveal of [false, true]) {
-    await api.ok('getSetting', { namespace, key, reveal });
     await api.ok('getSettingHistory', { namespace, key, reveal });
     await api.ok('diffNamespace', { namespace, from: revision, reveal });
     await api.ok('exportNamespace', { namespace, reveal });

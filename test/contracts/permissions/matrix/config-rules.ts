@@ -11,7 +11,7 @@ export function configReadRules({ name: namespace, revision }: Scene): readonly 
     rule(
       [reveal ? 'reveal config' : 'read config'],
       binary({ op: 'configExport', namespace, format: 'json', reveal }),
-      ...['', '/{password}', '/{password}/history', '/-/export'].map((path) =>
+      ...['', reveal ? '/{password}' : '/{x}', '/{password}/history', '/-/export'].map((path) =>
         http(`GET ${base}${path}?reveal=${reveal}`),
       ),
       http(`GET ${base}/-/diff?from=1&reveal=${reveal}`),
@@ -19,7 +19,7 @@ export function configReadRules({ name: namespace, revision }: Scene): readonly 
       http(`GET ${base}/watch?historyId=1&reveal=${reveal}`),
       http(`GET /v1/layers?namespaces=${namespace}&reveal=${reveal}`),
       http(`GET /v1/layers/watch?namespaces=${namespace}&reveal=${reveal}`),
-      event('config:get', { namespace, key: 'password', reveal }),
+      event('config:get', { namespace, key: reveal ? 'password' : key, reveal }),
       event('config:list', { namespace, reveal }),
       event('config:watch', { namespace, snapshot: true, reveal }),
     ),

@@ -2,5 +2,43 @@ import type { Finding } from './comparison.js';
 
 export type Reason = { readonly why: string; readonly matches: (finding: Finding) => boolean };
 
+const says = (outcome: unknown, pattern: RegExp): boolean => pattern.test(JSON.stringify(outcome) ?? '');
+const SECRET_REFUSAL =
+  /is a secret[,;]|holds a secret;|(includes|would delete|would replace) (a|the) secret|only a placeholder for secrets|is a part of its key/;
+const SECRET_REMARK =
+  /kept secret|keeps its value, and the object|deletes the secret|from a secret to plain text|named like a secret|was a secret before|a secret in |secrets in plain text/;
+
+const SECRET_REASONS: readonly Reason[] = [
+  {
+    why: 'a call that would change a secret, or read its mask, is refused',
+    matches: ({ outcomes }) => says([outcomes.newer.result, outcomes.newer.error], SECRET_REFUSAL),
+  },
+  {
+    why: 'a secret stays as it is, or stays secret, where a warning or a note told of its loss',
+    matches: ({ outcomes: { older, newer } }) =>
+      says(newer.result, /not changed; a secret/) || says([older.result, older.error], SECRET_REMARK),
+  },
+  {
+    why: 'a list has no mask',
+    matches: ({ older, newer }) => says(older, /\*{8}/) && !says(newer, /\*{8}/) && says(newer, /\{\}/),
+  },
+  {
+    why: 'a revealed export lists its secrets',
+    matches: ({ outcomes }) => says(outcomes.newer.result, /latchkey:secrets/),
+  },
+  {
+    why: 'the plain past of a secret is encrypted',
+    matches: ({ call, outcomes: { newer }, program }) =>
+      says(call, /history|diff|revision/i) &&
+      says(program, /secret/) &&
+      says(newer.result, /"secret":true|\*{8}|<ciphertext>/),
+  },
+  { why: 'a purge of an unknown name fails', matches: ({ outcomes }) => says(outcomes.newer, /nothing was purged: /) },
+  {
+    why: '--secret stores text',
+    matches: ({ call, path }) => says(call, /"set".*"--secret"/) && path[0] === 'settings',
+  },
+];
+
 /** The intended differences between the previous release and this build. Each has its line in the changelog. */
-export const REASONS: readonly Reason[] = [];
+export const REASONS: readonly Reason[] = [...SECRET_REASONS];

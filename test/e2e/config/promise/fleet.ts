@@ -2,7 +2,7 @@ import type { Latchkey, LiveConfig } from '@latchkey/sdk';
 import type { Random } from '../../../simulator/world/random.js';
 import { accepts, liveOptionsOf, type Code, type ServiceName } from './application.js';
 import type { Cluster, Credential, Rights } from './cluster.js';
-import { canonical, NAMESPACES, withValue, type Namespace, type Store } from './settings.js';
+import { canonical, NAMESPACES, withValue, type Namespace, type Store, isWithin } from './settings.js';
 import { check } from './violation.js';
 
 const RIGHTS: Record<ServiceName, Rights> = {
@@ -121,12 +121,14 @@ export class Fleet {
   }
 }
 
-function drawCode(random: Random, service: ServiceName, path: string): Code {
+function drawCode(random: Random, service: ServiceName, wanted: string): Code {
+  // Only orders may reveal the secrets below `db`, and every reader here uses all of its path.
+  const path = service !== 'orders' && isWithin('db', wanted) ? 'flags' : wanted;
   return {
     service,
     path,
     namespaces: service === 'billing' ? ['base'] : random.pick(LAYERS),
-    reveal: service === 'orders' && (path === 'db' || random.chance(0.5)),
+    reveal: service === 'orders' && (isWithin('db', path) || random.chance(0.5)),
     release: 1,
     validator: path === 'limits' && random.chance(0.5) ? 'class' : random.pick(['zod', 'zod', 'zod', 'none']),
   };

@@ -14,7 +14,6 @@ import {
   writesTo,
 } from './settings.js';
 import type { Setting, Settings, Value, Writes } from './settings.js';
-import { withSecretsKept } from './secrets.js';
 
 export const KINDS = [
   'set',
@@ -74,7 +73,20 @@ export type IntentContext = {
 
 const DRY_RUN = { dryRun: true, check: true } as const;
 
+/** Secrets lie at and below `db`. Only a direct write changes them here; `test/e2e/secrets` has the other histories. */
 export function drawIntent(context: IntentContext): Intent {
+  const { settings, history } = context;
+  const hasHadSecret = history.some((past) => [...past.settings.values()].some(({ secret }) => secret));
+  for (;;) {
+    const intent = drawAnyIntent(context);
+    const isNamed = ['set', 'delete', 'apply'].includes(intent.kind);
+    const changed = [...changesOf(settings, intent.writes).keys()];
+    const isNearSecret = hasHadSecret && !isNamed && changed.some((key) => isWithin(key, 'db'));
+    if (!isNearSecret && intent.placeholders.every((key) => settings.has(key))) return intent;
+  }
+}
+
+function drawAnyIntent(context: IntentContext): Intent {
   const { random, files, history } = context;
   const kind = random.pick([...KINDS, 'set', 'set', 'apply'] as const);
   if (kind === 'import' || kind === 'prune') {
@@ -124,7 +136,7 @@ function drawDirect(context: IntentContext, kind: 'set' | 'replace' | 'delete' |
     named.set(key, deletes ? null : drawSetting(context, key));
   }
   const optionsOf = (key: string, { secret }: Setting): { secret?: boolean; replace?: true } => ({
-    ...(secret || settings.get(key)?.secret === true ? { secret } : {}),
+    ...(isWithin(key, 'db') ? { secret } : {}),
     ...(kind === 'replace' ? { replace: true } : {}),
   });
   const list = Array.from(named, ([key, setting]): ConfigWrite =>
@@ -135,10 +147,7 @@ function drawDirect(context: IntentContext, kind: 'set' | 'replace' | 'delete' |
   return {
     kind,
     text: `${kind} ${describeWrites(named)}`,
-    writes: new Map([
-      ...replaced.map((each) => [each, null] as const),
-      ...withSecretsKept(settings, named, (each) => replaced.includes(each)),
-    ]),
+    writes: new Map([...replaced.map((each) => [each, null] as const), ...named]),
     scope: kind === 'replace' ? key : null,
     placeholders: [],
     plan: (config) => config.plan(list),
@@ -189,11 +198,6 @@ export function importOf(context: IntentContext, file: string, kind: 'import' | 
     if (value !== PLACEHOLDER) writes.set(key, { value, secret });
     else if (held !== undefined) writes.set(key, held);
   }
-  const named = new Map(
-    [...writes].filter(([key, setting]) => setting !== null && (setting.secret || !placeholders.includes(key))),
-  );
-  const kept = withSecretsKept(settings, named, (key) => writes.get(key) === null);
-  for (const [key, setting] of kept) writes.set(key, setting);
   const importing = async (config: ConfigClient, options: SendOptions | typeof DRY_RUN): Promise<Sent & Prediction> => {
     const result = await config.import(file, { format: 'json', prune, ...options });
     return { ...result, warnings: result.warningDetails };

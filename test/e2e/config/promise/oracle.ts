@@ -69,7 +69,6 @@ export function checkInEffect(change: Change, readers: readonly Reader[], store:
 /** A write without a warning has not gone past all instances, and has lost nothing. @param wereAsked by a check or a roll-out */
 export function checkNothingLost(change: Change, readers: readonly Reader[], wereAsked: boolean): void {
   const { namespace, after, changed } = change;
-  check(!sweepsSecretAway(change), 'falseSuccess', 'a secret was deleted that the author did not name');
   for (const [key, setting] of changed) {
     for (const leaf of leavesOf(key).filter(
       (each) => valueAt(setting?.value, each.slice(key.length + 1)) !== undefined,
@@ -86,11 +85,6 @@ export function checkNothingLost(change: Change, readers: readonly Reader[], wer
     const [leaf] = defaultedLeaves(reader, change);
     check(leaf === undefined, 'falseSuccess', `${leaf} of ${reader.name} has fallen to its default`);
   }
-}
-
-function sweepsSecretAway({ namespace, intent: { kind, writes }, before }: Change): boolean {
-  const isSweeping = kind === 'prune' || kind === 'replace';
-  return isSweeping && [...before[namespace]].some(([key, { secret }]) => secret && writes.get(key) === null);
 }
 
 function defaultedLeaves(code: Code, { before, after }: Change): readonly string[] {
@@ -131,7 +125,6 @@ const CAUSES: Record<Exclude<ConfigWarning['code'], 'ROLLOUT_RUNNING'>, Cause> =
     }),
   STILL_REJECTED: ({ namespace, intent, after }, readers) =>
     readers.some((each) => readsAny(each, namespace, intent.writes) && !accepts(each, after)),
-  SECRET_DELETED: sweepsSecretAway,
   UNUSED: (change, readers) =>
     [...change.intent.writes].some(([key, setting]) =>
       leavesOf(key).some(

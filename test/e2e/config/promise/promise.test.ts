@@ -15,8 +15,8 @@ const SEEDS = Array.from(
 /** A rule that no sequence reaches would hold for nothing. */
 const EVENTS = [
   [...KINDS, ...MODES, ...STRATEGIES, 'export', 'schema', 'newCode', 'readerRevoked'],
-  ['SHADOWED', 'ROLLOUT_RUNNING', 'SECRET_DELETED', 'UNUSED', 'DEFAULTED', 'MASKED', 'NO_EFFECT', 'FILE'],
-  ['SECRET_KEPT', 'STORED_WHOLE'],
+  ['SHADOWED', 'ROLLOUT_RUNNING', 'UNUSED', 'DEFAULTED', 'NO_EFFECT', 'FILE'],
+  ['STORED_WHOLE'],
   ['STRICT_REFUSED', 'SCHEMA_VIOLATION', 'NO_INSTANCES', 'CONFLICT'],
   ['rejected', 'applyFailed', 'overwritten', 'warning', 'authorRevoked'],
   [

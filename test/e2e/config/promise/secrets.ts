@@ -1,38 +1,9 @@
 // What the manual says of a secret that lies above or below a written key.
 import { canonical, isBelow, MASK, valueAt, withValue } from './settings.js';
-import type { Setting, Settings, Value, Writes } from './settings.js';
+import type { Setting, Settings } from './settings.js';
 
 const fieldOf = (setting: Setting | null | undefined, key: string, below: string): unknown =>
   isBelow(below, key) ? valueAt(setting?.value, below.slice(key.length + 1)) : undefined;
-
-/**
- * What is stored for the writes that a request names.
- * @param isSwept whether the request deletes a key without naming it
- */
-export function withSecretsKept(settings: Settings, named: Writes, isSwept: (key: string) => boolean): Writes {
-  const writes = new Map(named);
-  const secrets = [...new Map([...settings, ...named])].flatMap(([key, setting]) => (setting?.secret ? key : []));
-  for (const [key, setting] of named) {
-    // A plain write over a secret is sent with `secret: false`.
-    if (setting === null || setting.secret || settings.get(key)?.secret === true) continue;
-    const isField = secrets.some(
-      (above) => settings.get(above)?.secret === true && fieldOf(settings.get(above), above, key) !== undefined,
-    );
-    if (isField && !settings.has(key)) writes.set(key, { ...setting, secret: true });
-    for (const below of secrets) {
-      const field = fieldOf(setting, key, below);
-      const isAsStored = field === fieldOf(settings.get(key), key, below);
-      if (typeof field !== 'string' || (isAsStored && (named.has(below) || !isSwept(below)))) continue;
-      if (settings.get(below)?.secret !== true && named.get(below)?.value !== field) continue;
-      if (!named.has(below)) writes.set(below, { value: field, secret: true });
-      const value: Value = JSON.parse(
-        JSON.stringify(withValue(writes.get(key)?.value, below.slice(key.length + 1), undefined)),
-      );
-      writes.set(key, { value, secret: false });
-    }
-  }
-  return writes;
-}
 
 type Diff = {
   readonly before: Settings;

@@ -103,16 +103,10 @@ async function refused(world: World, { change, options, plan }: Attempt, error: 
     NO_INSTANCES: options.rollout?.ifRunning !== true && !readers.some((each) => readsAny(each, namespace, changed)),
   };
   check(causes[error.code] ?? error.code === refusalOf(world, change), 'falseAlarm', error.message);
-  // Only a strict write is warned of a field that would replace a secret, so a plan does not predict that.
-  const secrets = [...changed.keys()].filter((key) => change.before[namespace].get(key)?.secret);
-  const others = warnings.filter(
-    ({ keys, message }) =>
-      !(message.startsWith('a field of') && keys.every((key) => secrets.some((each) => each.startsWith(`${key}/`)))),
-  );
-  checkWarnings(others, change, { running: world.running?.change, readers, isRolloutRunning });
+  checkWarnings(warnings, change, { running: world.running?.change, readers, isRolloutRunning });
   // A second roll-out is refused in any case, so it is not warned of the first.
   if (error.code === 'STRICT_REFUSED' && plan !== null && causes['CONFLICT'] === false)
-    checkPredicted(plan, others, 'node');
+    checkPredicted(plan, warnings, 'node');
   await world.expectStored(world.store);
   check((await world.running?.hasEnded()) !== true, 'wrongStore', 'a refused write has ended the roll-out');
 }

@@ -189,7 +189,7 @@ describe('loading the last good state', () => {
     store({ ...STORED, settings: [plain, { ...PASSWORD, value: stored }] });
     expect(await file.load()).toMatchObject(
       value === null
-        ? { settings: [plain], missingSecrets: [PASSWORD.key] }
+        ? { settings: [plain, { ...PASSWORD, value: SECRET_MASK }], missingSecrets: [PASSWORD.key] }
         : { settings: [plain, { ...PASSWORD, value }], missingSecrets: [] },
     );
   });

@@ -11,7 +11,7 @@ import { OUTAGE_PAUSE_MS, Retries } from './retries.js';
 const TIMEOUT_MS = 10_000;
 const STARTED_AT_MS = 50_000;
 const ASSIGNMENT = { id: 7, namespace: 'app', isAnswered: false, startRevision: 1, readers: [1, 2], changes: [] };
-const NO_FINDINGS = { unused: [], defaulted: [], masked: [] };
+const NO_FINDINGS = { unused: [], defaulted: [] };
 
 /** A function whose calls wait until the test answers them, oldest first. */
 function manual<Value>() {

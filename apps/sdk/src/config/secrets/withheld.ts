@@ -1,7 +1,7 @@
 // A program gets a secret or an error. The mask would pass for a password, and so would a default in place of a missing field.
 import { isFolder } from '@latchkey/config/rules';
 import { SECRET_MASK } from '@latchkey/contracts';
-import { LatchkeyError } from '../../errors/latchkey-error.js';
+import { hasCode, LatchkeyError } from '../../errors/latchkey-error.js';
 import type { RevealOptions } from './reveal.js';
 
 export type MaskOptions = RevealOptions & {
@@ -34,6 +34,17 @@ function unusable(key: string): object {
       throw notRevealed(key);
     },
   });
+}
+
+/** For an object whose fields are about to be copied. A copy would lack a withheld one, and its reader would use a default. */
+export function keepWithheldInCopies(object: object): void {
+  for (const name of Object.getOwnPropertyNames(object))
+    try {
+      Reflect.get(object, name);
+    } catch (error) {
+      if (!hasCode(error, 'SECRET_UNAVAILABLE')) throw error;
+      Reflect.defineProperty(object, name, { value: unusable(name), enumerable: true });
+    }
 }
 
 /** A merged object may have a secret in any field. */

@@ -1,0 +1,222 @@
+// The law: a secret is changed, deleted or exposed only by a call that says so.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { connect, type ConfigClient, type Latchkey } from '@latchkey/sdk';
+import { latchkeyConfigLoader } from '@latchkey/sdk/nest';
+import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
+import { callNode } from '../../../apps/server/src/test-support/http-call.js';
+import { runCli } from '../../support/cli.js';
+import { scratchDirectory } from '../../support/scratch.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+
+const [SECRET, REVEAL] = [{ secret: true }, { reveal: true }];
+const FORMATS = ['json', 'yaml', 'toml', 'env', 'properties'] as const;
+const KEY = 'db/password';
+let cluster: ServerCluster;
+let latchkey: Latchkey;
+let count = 0;
+
+beforeAll(async () => {
+  const settings = { LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey() };
+  cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings });
+  latchkey = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 60_000 });
+});
+afterAll(async () => {
+  await latchkey.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+const newConfig = (): ConfigClient => latchkey.config(`app${(count += 1)}`);
+const cli = (...args: string[]) => runCli(cluster.endpoints, ['config', ...args]);
+
+function fileWith(name: string, text: string): string {
+  const folder = scratchDirectory();
+  writeFileSync(join(folder, name), text);
+  return folder;
+}
+
+/** `revision` is an earlier one, and `given` a value that nobody means as the secret. */
+type Draw = { readonly revision: number; readonly given: string; readonly flag: boolean };
+type Call = (config: ConfigClient, draw: Draw) => Promise<unknown>;
+
+const SILENT: Readonly<Record<string, Call>> = {
+  set: (config, { given }) => config.set(KEY, given),
+  object: (config, { given, flag }) => config.set('db', { host: 'b', password: given }, { replace: flag }),
+  replace: (config, { flag }) => config.set('db', flag ? { host: 'c' } : 'off', { replace: true }),
+  deleteBelow: (config) => config.apply([{ key: 'db', delete: true, replace: true }]),
+  deleteRange: ({ namespace }) => latchkey.kv.delete({ prefix: `config/${namespace}/db` }),
+  put: ({ namespace }, { given }) => latchkey.kv.put(`config/${namespace}/${KEY}`, JSON.stringify(given)),
+  http: ({ namespace }, { given }) =>
+    callNode(cluster.url('n1'), 'PUT', `/v1/config/${namespace}/db`, { value: { password: given } }),
+  rollout: async (config, { given }) =>
+    (await config.rollout([{ key: 'db', value: { password: given } }], { stages: [], ifRunning: true })).done(),
+  yaml: (config, { given, flag }) => config.import(`db: {password: '${given}'}`, { format: 'yaml', prune: flag }),
+  whole: (config, { given }) => config.import(`db: {password: '${given}'}`, { format: 'yaml', depth: 1 }),
+  prune: (config, { revision }) => config.import(`max: ${revision}`, { format: 'yaml', prune: true }),
+  sync: ({ namespace }, { given, flag }) =>
+    cli(
+      'sync',
+      fileWith(`${namespace}.yaml`, flag ? `db: {password: '${given}'}` : 'max: 1'),
+      '--overwrite',
+      '--source',
+      namespace,
+    ),
+  rollbackAll: (config, { revision, flag }) =>
+    config.rollbackAll({ toRevision: revision, ...(flag && { prefix: 'db' }) }),
+  rollbackObject: (config, { revision }) => config.rollback('db', { toRevision: revision }),
+  undo: (config, { revision, flag }) => config.undo(flag ? { revision } : {}),
+  undoAll: ({ namespace }) => cli('undo', namespace, '--all'),
+};
+const SAYING: Readonly<Record<string, Call>> = {
+  rotate: (config) => config.set(KEY, `hunter${(count += 1)}`, SECRET),
+  importSecret: (config) => config.import(`db/password: hunter${(count += 1)}`, { format: 'yaml', secret: true }),
+  delete: (config) => config.delete(KEY),
+  rollbackKey: (config, { revision }) => config.rollback(KEY, { toRevision: revision }),
+  undoKey: (config) => config.undo({ key: KEY }),
+};
+
+/** All that a caller without `reveal` can read. */
+async function readable(config: ConfigClient, revisions: readonly number[]): Promise<string> {
+  const prefix = `config/${config.namespace}/`;
+  const texts: unknown[] = [
+    await config.history(KEY),
+    await config.history('db'),
+    await config.export({ format: 'yaml' }).catch(String),
+  ];
+  for (const revision of revisions) {
+    const { entries } = await latchkey.kv.range({ prefix }, { revision });
+    texts.push(
+      entries.map((entry) => entry.text()),
+      await config.diff({ fromRevision: revision }),
+    );
+  }
+  const { revision: end } = await config.set('end', 1);
+  for await (const change of config.watch('', { fromRevision: revisions[0] ?? 1, mask: true })) {
+    texts.push(change);
+    if (change.revision >= end) break;
+  }
+  return JSON.stringify(texts);
+}
+
+it('no history changes, deletes or shows a secret without a call that says so', () => {
+  const steps = fc.record({
+    name: fc.constantFrom(...Object.keys(SILENT), ...Object.keys(SAYING), ...Object.keys(SAYING)),
+    back: fc.nat(),
+    given: fc.constantFrom('changeme', '${DB_PASSWORD}', ''),
+    flag: fc.boolean(),
+  });
+  const starts = fc.constantFrom('secret', 'plain', 'field');
+  return fc.assert(
+    fc.asyncProperty(starts, fc.array(steps, { minLength: 4, maxLength: 10 }), async (start, history) => {
+      const config = newConfig();
+      const revisions = [(await config.set('max', 0)).revision];
+      if (start === 'plain') revisions.push((await config.set(KEY, 'hunter')).revision);
+      if (start === 'field') revisions.push((await config.set('db', { host: 'a', password: 'hunter' })).revision);
+      const object = start === 'field' ? [{ key: 'db', value: { host: 'a' } }] : [];
+      revisions.push((await config.apply([...object, { key: KEY, value: 'hunter', ...SECRET }])).revision);
+      for (const { name, back, ...draw } of history) {
+        const before = await config.get(KEY, REVEAL);
+        const revision = revisions[back % revisions.length] ?? 0;
+        const told = await (SILENT[name] ?? SAYING[name])?.(config, { ...draw, revision }).catch((error: unknown) => {
+          expect(error).toMatchObject({ code: expect.not.stringMatching('INTERNAL') });
+          return String(error);
+        });
+        const after = await config.get(KEY, REVEAL);
+        if (name in SILENT) expect(after, name).toEqual(before);
+        else if (after !== null) expect(after).toMatchObject({ secret: true, value: expect.stringMatching(/^hunter/) });
+        expect(JSON.stringify([told, await config.getAll()]), name).not.toMatch(/hunter|"password":"(changeme|\$)/);
+        revisions.push((await config.diff({ fromRevision: revision })).revision);
+      }
+      expect(await readable(config, [...new Set(revisions)])).not.toContain('hunter');
+    }),
+    { numRuns: 60 },
+  );
+});
+
+it('an import leaves a secret alone, and a rollback restores the rest', async () => {
+  const config = newConfig();
+  const { revision } = await config.apply([
+    { key: 'max', value: 1 },
+    { key: KEY, value: 'revoked', ...SECRET },
+  ]);
+  await config.apply([
+    { key: KEY, value: 'new', ...SECRET },
+    { key: 'apiKey', value: 'newer', ...SECRET },
+  ]);
+  const values = async () => (await config.getAll('', REVEAL)).map(({ value }) => value);
+  for (const secret of [false, true])
+    for (const text of ['DB_PASSWORD=${DB_PASSWORD}', 'DB_PASSWORD=', ...(secret ? [] : ['DB_PASSWORD=changeme'])])
+      await expect(config.import(text, { format: 'env', secret })).rejects.toThrow('db/password is');
+  const notes = [{ code: 'SECRET_KEPT', keys: ['apiKey', KEY] }];
+  expect(await config.import('max: 2', { format: 'yaml', prune: true })).toMatchObject({ notes });
+  expect(await values()).toEqual(['newer', 'new', 2]);
+  expect(await config.rollbackAll({ toRevision: revision })).toMatchObject({ notes });
+  expect(await values()).toEqual(['newer', 'new', 1]);
+});
+
+it('a plain value follows a deleted secret only on request', async () => {
+  const config = newConfig();
+  await config.set(KEY, 'hunter2', SECRET);
+  await config.delete(KEY);
+  await expect(config.set(KEY, 'hunter2')).rejects.toThrow('--no-secret');
+  await config.set(KEY, 'a', { secret: false });
+  await config.set(KEY, 'b');
+  expect((await config.get(KEY))?.value).toBe('b');
+});
+
+it('the plain past of a secret needs reveal', async () => {
+  const config = newConfig();
+  const { revision } = await config.set(KEY, 'hunter2');
+  await config.set(KEY, 'hunter2', SECRET);
+  expect(await readable(config, [revision])).not.toContain('hunter2');
+  expect(await config.history(KEY, REVEAL)).toMatchObject([{ value: 'hunter2' }, { value: 'hunter2' }]);
+});
+
+it('a copy through a file keeps its secrets secret, or fails', () => {
+  const copies = fc.record({
+    secret: fc.constantFrom<[string, unknown]>(
+      [KEY, 'hunter2'],
+      ['apiKey', 'hunter2'],
+      ['pin/é', '123456'],
+      ['smtp', { auth: { password: 'hunter2' } }],
+    ),
+    plain: fc.constantFrom<[string, unknown]>(['db/host', 'shown'], ['db', { host: 'shown' }]),
+    format: fc.constantFrom(...FORMATS),
+  });
+  return fc.assert(
+    fc.asyncProperty(copies, async ({ secret: [key, value], plain, format }) => {
+      const [source, target] = [newConfig(), newConfig()];
+      await source.apply([
+        { key: plain[0], value: plain[1] },
+        { key: 'max', value: 'seven' },
+        { key, value, ...SECRET },
+      ]);
+      await expect(target.import(await source.export({ format }), { format })).rejects.toThrow('only a placeholder');
+      const file = await source.export({ format, reveal: true });
+      expect((await source.import(file, { format, prune: true })).changes).toEqual([]);
+      const told = await target.import(file, { format });
+      const shown = JSON.stringify([told, await target.getAll()]);
+      expect([/hunter2|123456/.test(shown), shown.includes('seven')]).toEqual([false, true]);
+      expect(JSON.stringify(await target.getAll('', REVEAL))).toMatch(/hunter2|"123456"/);
+    }),
+    { numRuns: 60 },
+  );
+});
+
+it.each(['123456', 'true', 'null', '1e5'])('the secret %s stays text, and is printed only on request', async (text) => {
+  const config = newConfig();
+  const path = `${config.namespace}/pin`;
+  await cli('set', path, text, '--secret');
+  expect((await config.get('pin', REVEAL))?.value).toBe(text);
+  expect(await cli('get', path)).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining('--reveal') });
+});
+
+it("Nest's ConfigModule, which copies what its loader returns, gets no default in place of a secret", async () => {
+  const { namespace } = newConfig();
+  await latchkey.config(namespace).set('password', 'hunter2', SECRET);
+  const loaded = await latchkeyConfigLoader({ endpoints: cluster.endpoints }, { namespace })();
+  const { password = 'changeme' } = { ...loaded };
+  expect(() => String(password)).toThrow('password is a secret');
+});
