@@ -51,6 +51,7 @@ export type {
   RunJobOptions,
 } from '@latchkey/job-status';
 export type { CronCallOptions, CronJob, CronOptions } from './cron/cron-job.js';
+export type { AsJson, RunOnceResult } from './once/once-result.js';
 export type { RecordedRun, RunOnceContext, RunOnceOptions } from './once/run-once.js';
 export type { JobLogger } from './jobs/job-logger.js';
 

@@ -28,6 +28,7 @@ import {
   type ReadWriteLock,
   type SemaphoreOptions,
 } from './locks/lock-kinds.js';
+import type { RunOnceResult } from './once/once-result.js';
 import { OnceRunner, type RunOnceContext, type RunOnceOptions } from './once/run-once.js';
 import { checked, CHECKED_LATER, oneOf, optionCheck } from './options/option-checks.js';
 import { PartitionGroup } from './partitions/partition-group.js';
@@ -136,7 +137,7 @@ export class Latchkey implements AsyncDisposable {
 
   /**
    * Calls `work` unless a success is recorded under the name, and waits while another caller runs it. Every caller gets the
-   * recorded result, which is stored as JSON. A throw or a crash records nothing, so the next caller runs it.
+   * recorded result, which is stored as JSON of up to 64 KiB. Any other result reaches only the caller that ran `work`. A throw or a crash records nothing, so the next caller runs it.
    * @throws the error of `work`; LockNotHeldError if the lock was lost during the run; OutcomeUnknownError if `work`
    * has run and no node confirmed its record; LockHeldError when `waitMs` is over; DeadlockError; the signal's reason
    */
@@ -144,9 +145,9 @@ export class Latchkey implements AsyncDisposable {
     name: string,
     work: (context: RunOnceContext) => Promise<Result> | Result,
     options: RunOnceOptions = {},
-  ): Promise<Result> {
+  ): Promise<RunOnceResult<Result>> {
     // All callers of a name are expected to pass the same function.
-    return this.onceRunner.run(name, work, options) as Promise<Result>;
+    return this.onceRunner.run(name, work, options) as Promise<RunOnceResult<Result>>;
   }
 
   /** The same as the next signature, for options that are shared with `@CronOnce`: `disabled` may be a function, which is called once, and `catchUp` may be `'all'`. */

@@ -165,7 +165,7 @@ describe('after the function', () => {
     async (code) => {
       vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
       const { a, b, outcomeOf } = await start();
-      let rival: Promise<string> | undefined;
+      let rival: Promise<string | undefined> | undefined;
       const result = a.runOnce('m', () => {
         failNext(a, code, code);
         rival = b.runOnce('m', () => 'b');

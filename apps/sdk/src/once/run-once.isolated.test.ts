@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { expect, it, vi } from 'vitest';
+import { expect, expectTypeOf, it, vi } from 'vitest';
 import { whenAborted } from '../waiting/races.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';
 
@@ -54,16 +54,26 @@ it("expires a record by the cluster's clock, and later deletes it", async () => 
 });
 
 it.each([new Map(), 'x'.repeat(65_535)])(
-  'records a success whose result cannot be stored, and warns (%#)',
+  'records a success whose result cannot be stored, and gives that to its own caller (%#)',
   async (result) => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     const { a, b } = await start();
-    // A process warns once for each name, and the runner of mutants repeats this test in one process.
-    const name = randomUUID();
-    expect([await a.runOnce(name, () => result), await b.runOnce(name, () => 'again')]).toEqual([undefined, undefined]);
-    expect(warn).toHaveBeenLastCalledWith(expect.stringContaining('resolves to undefined'), expect.anything());
+    const onSkip = vi.fn<() => void>();
+    expect(await a.runOnce('m', () => result)).toBe(result);
+    expect(await b.runOnce('m', () => 'again', { onSkip })).toBeUndefined();
+    expect(onSkip.mock.calls).toMatchObject([[{ resultError: expect.stringContaining('result is') }]]);
   },
 );
+
+it('has the type of what any caller may get', async () => {
+  const { a } = await start();
+  const [plain, dated] = [
+    await a.runOnce('a', () => ({ ids: [1] })),
+    await a.runOnce('b', () => ({ at: new Date(0) })),
+  ];
+  expectTypeOf(plain).toEqualTypeOf<{ ids: number[] } | undefined>();
+  expectTypeOf(dated?.at).toEqualTypeOf<Date | string | undefined>();
+  expect([plain, dated]).toEqual([{ ids: [1] }, { at: '1970-01-01T00:00:00.000Z' }]);
+});
 
 it('refuses a nested call, a key of the application, and a caller that could not record', async () => {
   const cluster = await startVirtualCluster({ nodes: 1, auth: true });

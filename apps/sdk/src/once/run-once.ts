@@ -35,6 +35,8 @@ export type RecordedRun = {
   readonly instance: InstanceInfo | null;
   readonly succeededAt: Date;
   readonly expiresAt: Date | null;
+  /** Why its result was not stored, so that this call resolves to `undefined`. */
+  readonly resultError?: string;
 };
 
 export type RunOnceOptions = {
@@ -71,10 +73,7 @@ export class OnceRunner {
   async run(name: string, work: Work, options: RunOnceOptions): Promise<unknown> {
     checkOptions(options);
     checkArguments(name, work, options);
-    const { result, resultError } = await this.#recordOf(name, work, options);
-    if (resultError !== undefined)
-      warnOnce('LATCHKEY_RESULT_NOT_STORED', `runOnce('${name}') succeeded, but resolves to undefined: ${resultError}`);
-    return result;
+    return (await this.#recordOf(name, work, options)).result;
   }
 
   async #recordOf(name: string, work: Work, options: RunOnceOptions): Promise<OnceRecord> {
@@ -105,7 +104,7 @@ export class OnceRunner {
       const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...storableResult(result) };
       await this.#store(entry, record, signal).catch((error: Error) => Promise.reject(afterRun(error, { result })));
       if (forMs !== null) await this.#expired.sweepBeside(key, { atMs: arrivedAtMs, revision: queued.modRevision });
-      return record;
+      return record.resultError === undefined ? record : { ...record, result };
     };
     const limits = { ...(waitMs !== undefined && { waitMs }), ...(signal !== undefined && { signal }) };
     for (;;) {
@@ -180,7 +179,8 @@ function skip(stored: KvEntry, { forMs, onSkip }: RunOnceOptions): OnceRecord {
   const record = readOnceRecord(stored);
   const untilMs = expiryMs(stored, forMs ?? null);
   const expiresAt = untilMs === Infinity ? null : new Date(untilMs);
-  onSkip?.({ instance: record.instance, succeededAt: stored.updatedAt, expiresAt });
+  const { instance, resultError } = record;
+  onSkip?.({ instance, succeededAt: stored.updatedAt, expiresAt, ...(resultError !== undefined && { resultError }) });
   return record;
 }
 
