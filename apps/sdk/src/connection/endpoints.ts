@@ -1,5 +1,4 @@
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { warnOnce } from '../options/option-warnings.js';
 
 /**
  * Normalizes the `endpoints` option to `http(s)://host[:port][/path]` without a trailing slash. As in `LATCHKEY_ENDPOINTS`, commas separate
@@ -25,7 +24,7 @@ function parse(text: string, previous: URL | undefined, scheme: string): URL {
   }
   const url = new URL(complete);
   if (url.username + url.password + url.search !== '')
-    warnOnce('LATCHKEY_ENDPOINT', `connect() ignores the credentials and query in the endpoint ${url.origin}`);
+    throw invalid(`has credentials or a query in ${url.origin}; remove them, and pass a token as the option token`);
   return url;
 }
 

@@ -1,6 +1,6 @@
 // The messages and the gravest cases. `wrong-values.system.test.ts` checks that no mistake in any call passes.
 import { beforeEach, expect, it, vi } from 'vitest';
-import { InvalidArgumentError, type Latchkey } from '../index.js';
+import { connect, InvalidArgumentError, type Latchkey } from '../index.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';
 
 // oxlint-disable-next-line typescript/no-explicit-any -- as in plain JavaScript
@@ -37,6 +37,7 @@ it.each<[string, () => unknown]>([
   ],
   ['as its options, but got a Promise', () => client.lock('a').run(work, untyped(Promise.resolve({})))],
   ['"ttlMs"; did you mean forMs?', () => client.runOnce('a', work, untyped({ ttlMs: 5 }))],
+  ['pass a token as the option token', () => connect({ endpoints: ['http://127.0.0.1:1?token=a'] })],
   ['"colour". Its options are { forMs,', () => client.runOnce('a', work, untyped({ colour: 5 }))],
 ])('refuses before any work: %s', async (message, call) => {
   const error: unknown = await Promise.resolve()
