@@ -13,6 +13,6 @@ export type ClientPlatform = {
   readonly newLeaseId: () => string;
   /** Lets the process exit although the client is open, except while `isBusy`. Call the result when the client has closed. */
   readonly unref?: (isBusy: () => boolean) => () => void;
-  /** Default: the global `Date` and `setTimeout`. */
+  /** Default: the global `Date` and `setTimeout`, corrected by the cluster's clock. */
   readonly jobClock?: JobClock;
 };

@@ -30,4 +30,5 @@ export type { Clock, Timer } from './ports/clock.js';
 export type { Connection, ConnectionListener, Connector } from './ports/connector.js';
 export type { Heartbeat } from './ports/heartbeat.js';
 export { MainThreadHeartbeat } from './session/main-thread-heartbeat.js';
+export { GLOBAL_CLOCK } from './waiting/job-clock.js';
 export { addGrantCommands } from './jobs/grant-commands.js';

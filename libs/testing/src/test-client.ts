@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from '@latchkey/sdk';
 import {
   ClientCore,
+  GLOBAL_CLOCK,
   MainThreadHeartbeat,
   type ClientPlatform,
   type ClientSettings,
@@ -33,7 +34,8 @@ export class TestClient {
     };
     const parts = { clock, connector, random };
     const heartbeat = new MainThreadHeartbeat({ ...parts, endpoints, credentials: settings.credentials?.() ?? {} });
-    this.core = new ClientCore({ ...parts, ...platform, heartbeat }, settings);
+    // A test skips the cluster's time and that of its schedules separately, so neither may correct the other.
+    this.core = new ClientCore({ ...parts, jobClock: GLOBAL_CLOCK, ...platform, heartbeat }, settings);
   }
 
   get isWaiting(): boolean {

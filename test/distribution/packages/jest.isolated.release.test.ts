@@ -43,7 +43,7 @@ const NEST = `
     }
     const decorators = {
       lead: nest.LeaderOnly('prices'),
-      report: nest.CronOnce('@daily'),
+      report: nest.CronOnce('@daily', { name: 'report' }),
       feed: nest.Partitioned('news', { count: 2 }),
     };
     for (const [name, decorator] of Object.entries(decorators))

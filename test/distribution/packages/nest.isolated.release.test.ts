@@ -26,7 +26,7 @@ class Orders extends EventEmitter {
     return (await this.client.lock('orders/' + id).inspect()).holders[0].fencingToken === currentLock().fencingToken;
   }
   @LeaderOnly('consumer') async consume() { this.emit('elected'); }
-  @CronOnce('* * * * * *') report() { this.emit('fired'); }
+  @CronOnce('* * * * * *', { name: 'report' }) report() { this.emit('fired'); }
   @OnConfigChange('shop') changed(change: ConfigChange) { this.emit(change.key); }
 }
 

@@ -48,7 +48,7 @@ async function runPrinted(message: string): Promise<string[]> {
 class Worker {
   @LeaderOnly('relay') async relay() {}
   @LeaderOnly('granted') async granted() {}
-  @CronOnce(YEARLY) report() {}
+  @CronOnce(YEARLY, { name: 'Worker.report' }) report() {}
   @CronOnce(YEARLY, { name: "-it's $HOME" }) odd() {}
   @Partitioned('outbox', { count: 2 }) async send() {}
   @OnConfigChange(['base', 'shop']) changed() {}

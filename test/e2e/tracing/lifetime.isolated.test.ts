@@ -45,7 +45,7 @@ describe('the trace of the start', () => {
       @OnConfigChange('app') changed() {
         seen.change = activeName();
       }
-      @CronOnce('* * * * * *') tick() {}
+      @CronOnce('* * * * * *', { name: 'tick' }) tick() {}
     }
     await inSpan('start', () => startReplica({ providers: [Worker] }));
     await (await cluster.connect()).config('app').set('a', 1);

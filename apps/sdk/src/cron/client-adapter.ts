@@ -8,6 +8,7 @@ import { enclosingEntries, enclosingFrames } from '../locks/call-chain.js';
 import type { LockContext } from '../locks/lock-handle.js';
 import { HELD_BY_JOBS } from '../locks/held-by-jobs.js';
 import { ClaimStorage, doNothing } from './claim-storage.js';
+import { checkByEntry } from './clock-checks.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import { CronPresence } from './cron-presence.js';
 import type { Start } from './decision.js';
@@ -50,10 +51,17 @@ export type Hold = {
   checkSession(): boolean;
   /** Whether the calling code runs under this hold. */
   isCaller(): boolean;
+  /** Corrects the job's clock by the cluster's. Resolves to false if there is nothing to correct it by. */
+  checkClock(): Promise<boolean>;
   begin(view: JobView, start: Start): Promise<StoredRun | null>;
 };
 
-export function holdOf({ host, store, claims }: JobScope, context: LockContext): Hold {
+export const monotonicMsOf = ({ host }: JobScope): number => CORES.get(host.client)?.platform.clock.nowMs() ?? 0;
+
+/** @param sentMs `monotonicMsOf` before the lock was asked for */
+export function holdOf(scope: JobScope, context: LockContext, sentMs: number): Hold {
+  const { host, store, claims } = scope;
+  const wait = { sentMs, doneMs: monotonicMsOf(scope) };
   const core = CORES.get(host.client);
   const entry = core && enclosingEntries(core.queues).at(-1);
   const signal = context.signal ?? new AbortController().signal;
@@ -64,6 +72,7 @@ export function holdOf({ host, store, claims }: JobScope, context: LockContext):
     state: () => (entry?.isReleased ? 'released' : signal.aborted ? 'lost' : 'held'),
     checkSession: () => entry?.parts.lease.isLive === true,
     isCaller: () => entry !== undefined && enclosingFrames().some((frame) => frame.entry === entry),
+    checkClock: async () => core !== undefined && entry !== undefined && checkByEntry(core, entry, wait),
     // Under a double of the lock, no later run could read a checkpoint.
     begin: (view, start) =>
       entry ? store.begin(view, start, entry) : claims.begin(view, start).then((run) => ({ ...run, save: doNothing })),

@@ -2,7 +2,7 @@ import { inBackground } from '../waiting/background.js';
 import type { ClientCore } from '../client-core.js';
 import { callJob } from '../jobs/call-job.js';
 import { logError } from '../jobs/failures.js';
-import { GLOBAL_CLOCK } from '../waiting/job-clock.js';
+import { jobClockOf } from '../jobs/corrected-clock.js';
 import { logTo, type JobLogger } from '../jobs/job-logger.js';
 import { Problems } from '../jobs/problems.js';
 import { childController, untilAborted } from '../waiting/races.js';
@@ -82,7 +82,7 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
     };
     const life = childController(core.closing);
     const stopping = life.signal;
-    const clock = core.platform.jobClock ?? GLOBAL_CLOCK;
+    const clock = jobClockOf(core);
     const problems = new Problems(stopping, log, clock);
     const host = { client, clock, log, stopping, problems, areProvidersUp: true };
     const draining = new AbortController();

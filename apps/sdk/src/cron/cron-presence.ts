@@ -5,6 +5,7 @@ import { withdraw, withSession } from '../jobs/session-scope.js';
 import { RETRY_DELAY_MS } from '../waiting/backoff.js';
 import { childController } from '../waiting/races.js';
 import type { KeptLease } from '../session/kept-lease.js';
+import { checkByWrite } from './clock-checks.js';
 import type { FullStorage } from './full-storage.js';
 import { scheduleChange } from './record-changes.js';
 
@@ -93,7 +94,8 @@ export class CronPresence {
           startMs = null;
           store.mayRecord = true;
           attempted();
-          while (store.mayRecord && !signal.aborted && (await core.sleeps.sleep(GRANT_CHECK_MS, signal)));
+          while (store.mayRecord && !signal.aborted && (await core.sleeps.sleep(GRANT_CHECK_MS, signal)))
+            await checkByWrite(core, store.keys);
         });
       } catch (error) {
         if (hasCode(error, 'TOO_LARGE'))

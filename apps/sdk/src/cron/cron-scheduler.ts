@@ -1,10 +1,14 @@
 import { latestOrNext } from '@latchkey/job-status';
 import { hasCode } from '../errors/latchkey-error.js';
+import { isOutage } from '../jobs/problems.js';
 import { RETRY_DELAY_MS } from '../waiting/backoff.js';
 import { MAX_SLEEP_MS } from '../waiting/job-clock.js';
+import { untilAborted } from '../waiting/races.js';
 import { scopeOf } from './client-adapter.js';
+import { checkByWrite } from './clock-checks.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import { CronTurns, type Progress } from './cron-turns.js';
+import { isUnstarted } from './decision.js';
 import { timeOf } from './missed-runs.js';
 import { RecordFollower } from './record-follower.js';
 
@@ -35,23 +39,53 @@ export class CronScheduler {
     this.#isChecked = true;
   }
 
+  /** @param announced is called when the replica has tried to tell the cluster of the job */
   async run(announced: () => void = () => undefined): Promise<void> {
-    if (!this.#isChecked) this.#recover(() => this.host.problems.untilPassing(this, () => this.prepare()));
-    const following = this.#follower?.follow(announced, (error) => this.#failed(error));
-    await Promise.all([this.#followSchedule(), following]);
+    const { presence, claims } = this.turns.scope;
+    if (!this.#isChecked) {
+      this.#recover(() => this.host.problems.untilPassing(this, () => this.prepare()));
+      if (presence) await untilAborted(checkByWrite(presence.store.core, claims.keys), this.host.stopping);
+    }
+    const following = this.#follower ? this.#follower.follow(announced, (error) => this.#failed(error)) : announced();
+    await Promise.all([this.#followSchedule(), this.#fireLate(), following]);
+  }
+
+  /** Runs the fire time that passed just before this replica started, unless another has. With `catchUp`, the follower does. */
+  async #fireLate(): Promise<void> {
+    const { stopping, clock } = this.host;
+    const { schedule, catchUp } = this.job;
+    const { turns } = this;
+    const nowMs = clock.nowMs();
+    const fireMs = latestOrNext(schedule, { afterMs: nowMs - MAX_DELAY_MS, nowMs });
+    if (catchUp || fireMs > nowMs) return;
+    const untilMs = Math.min(fireMs + MAX_DELAY_MS, schedule(fireMs));
+    while (!stopping.aborted) {
+      try {
+        const view = await turns.unlessStopping(turns.scope.store.read());
+        const waitMs = untilMs - clock.nowMs();
+        if (waitMs <= 0 || !isUnstarted(view, schedule, fireMs)) return;
+        if ((await turns.take({ firedMs: fireMs, fireTimeMs: fireMs, waitMs })) !== 'pending') return;
+      } catch (error) {
+        // The next fire time reports a lasting failure, and the history shows the miss.
+        if (!isOutage(error)) return;
+      }
+      if (clock.nowMs() + RETRY_DELAY_MS >= untilMs) return;
+      await clock.sleep(RETRY_DELAY_MS, stopping);
+    }
   }
 
   async #followSchedule(): Promise<void> {
     const { stopping, log, clock } = this.host;
     const { name, schedule, catchUp } = this.job;
-    for (let fireMs = schedule(clock.nowMs()); fireMs !== Infinity; fireMs = this.#nextFireMs(fireMs)) {
+    for (let fireMs = schedule(clock.nowMs()); fireMs !== Infinity;) {
       fireMs = await this.#sleepUntil(fireMs);
       // The process may have slept through several fire times, or spent them on a late run.
       if (catchUp && this.turns.current !== null) await this.turns.current.over;
       if (catchUp && schedule(fireMs) <= clock.nowMs())
         fireMs = latestOrNext(schedule, { afterMs: fireMs, nowMs: clock.nowMs() });
-      if (!stopping.aborted) await this.#fireWithRetries(fireMs);
+      const isAhead = !stopping.aborted && (await this.#fireWithRetries(fireMs)) === 'ahead';
       if (stopping.aborted) return this.turns.misses.flush();
+      if (!isAhead) fireMs = this.#nextFireMs(fireMs);
     }
     log.warn(`${name} has no further fire time`);
   }
@@ -102,7 +136,7 @@ export class CronScheduler {
     void Promise.allSettled([recovery()]).then(() => (this.#isRecovering = false));
   }
 
-  async #fireWithRetries(fireMs: number): Promise<void> {
+  async #fireWithRetries(fireMs: number): Promise<'ahead' | void> {
     const { stopping, clock } = this.host;
     const { schedule, catchUp } = this.job;
     const untilMs = catchUp ? schedule(fireMs) : clock.nowMs() + Math.min(MAX_DELAY_MS, schedule(fireMs) - fireMs);
@@ -110,6 +144,7 @@ export class CronScheduler {
     while (!stopping.aborted) {
       try {
         const progress = await this.#fire(fireMs, Math.max(1, untilMs - clock.nowMs()));
+        if (progress === 'ahead') return progress;
         const isRetried = progress === 'pending' && (catchUp || this.turns.current !== null);
         if (!isRetried || isLastTry()) return this.turns.misses.flush();
       } catch (error) {

@@ -1,7 +1,7 @@
 import { firstFireTimeIn, MAX_AHEAD_MS, outcomeOf, type JobView } from '@latchkey/job-status';
 import { hasCode } from '../errors/latchkey-error.js';
 import { untilAborted } from '../waiting/races.js';
-import { holdOf, type Hold, type JobScope } from './client-adapter.js';
+import { holdOf, monotonicMsOf, type Hold, type JobScope } from './client-adapter.js';
 import { CronRun } from './cron-run.js';
 import { decide, type Decision, type Start } from './decision.js';
 import type { StoredRun } from './job-storage.js';
@@ -10,8 +10,8 @@ import { endOf } from './run-machine.js';
 
 const REST_MS = 1_000;
 
-/** `pending`: what was decided may still need a run. `early`: its time has not come. */
-export type Progress = 'idle' | 'ran' | 'pending' | 'early';
+/** `pending`: what was decided may still need a run. `early`: its time has not come. `ahead`: the timer went off by a wrong clock. */
+export type Progress = 'idle' | 'ran' | 'pending' | 'early' | 'ahead';
 
 type Turn = { readonly firedMs: number | null; readonly fireTimeMs: number; readonly waitMs?: number };
 
@@ -40,7 +40,10 @@ export class CronTurns {
   take({ firedMs, fireTimeMs, ...limit }: Turn): Promise<Progress> {
     const { host, claims } = this.scope;
     const options = { ...limit, signal: host.stopping, owner: { fireTime: new Date(fireTimeMs) } };
-    return host.client.lock(claims.keys.claim).run((held) => this.#act(holdOf(this.scope, held), firedMs), options);
+    const sentMs = monotonicMsOf(this.scope);
+    return host.client
+      .lock(claims.keys.claim)
+      .run((held) => this.#act(holdOf(this.scope, held, sentMs), firedMs), options);
   }
 
   /** A shutdown does not wait for a cluster that is out of reach. */
@@ -54,7 +57,12 @@ export class CronTurns {
     const { host, job, store, service } = this.scope;
     do {
       const view = await this.unlessStopping(store.read(job.catchUp ? null : firedMs));
-      const decision = decide(view, job, { nowMs: host.clock.nowMs(), firedMs, service });
+      const decideNow = (): Decision | null => decide(view, job, { nowMs: host.clock.nowMs(), firedMs, service });
+      let decision = decideNow();
+      if (decision?.type === 'start' && (await untilAborted(hold.checkClock(), host.stopping))) {
+        if (firedMs !== null && firedMs > host.clock.nowMs()) return 'ahead';
+        decision = decideNow();
+      }
       this.claimedMs = Math.min(view.claimMs, firedMs ?? Infinity);
       this.#logRefusal(view, decision);
       if (decision?.type === 'wait') return 'early';

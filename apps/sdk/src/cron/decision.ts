@@ -61,6 +61,16 @@ function scheduled(view: JobView, job: Job, moment: Moment): Decision | null {
   return job.catchUp && isOrphaned(view, moment) ? repeated(view, 'run') : null;
 }
 
+/** Whether the job had this past fire time, and it was neither started nor skipped by a pause. */
+export function isUnstarted(view: JobView, schedule: Job['schedule'], fireMs: number): boolean {
+  const { claimMs, run, extra, known, pause, summary } = view;
+  if (pause !== null || claimMs >= fireMs || [run, extra].some((each) => each?.fireTimeMs === fireMs)) return false;
+  if (Number(summary.throughMs) >= fireMs && summary.missed?.lastFireTimeMs !== fireMs) return false;
+  // A role that may read only the claim has no other sign that the job had this schedule.
+  if (known.length === 0) return claimMs > -Infinity && schedule(claimMs - 1) === claimMs;
+  return known.some((each) => wasDue(each, fireMs));
+}
+
 const due = (fireTimeMs: number): Start => ({ ...FIRST, reason: 'due', fireTimeMs, slot: 'run', request: undefined });
 
 /** With `catchUp: 'all'`, a fire time comes to its end, retries included, before the next one starts. */

@@ -9,6 +9,7 @@ import { compare } from '../kv/comparison.js';
 import { toText } from '../kv/text-codec.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import { withCheckedClaim, type ClaimStorage } from './claim-storage.js';
+import { checkByWrite } from './clock-checks.js';
 import type { CronDefinition, CronHost } from './cron-definition.js';
 import type { Start } from './decision.js';
 import { maxHistoryBytes, shortened } from './history-room.js';
@@ -45,6 +46,7 @@ export class FullStorage implements JobStorage {
       addGrantCommands(error, [{ kind: 'job', name: this.job.name }]);
       throw error;
     });
+    await checkByWrite(this.core, this.keys);
   }
 
   /** Stops using the records after a refusal. A role may have only the claim and the lock. */

@@ -5,7 +5,7 @@ import { ClientClosedError, errorFromBody, UnavailableError } from '../errors/la
 import { compare } from '../kv/comparison.js';
 import { operation } from '../kv/operation.js';
 import { toText } from '../kv/text-codec.js';
-import { GLOBAL_CLOCK } from '../waiting/job-clock.js';
+import { jobClockOf } from './corrected-clock.js';
 
 export const rangeReaderOf =
   ({ requests }: ClientCore): RangeReader =>
@@ -49,12 +49,12 @@ export async function withControlStore<Result>(
   core: ClientCore,
   control: (store: ControlStore) => Promise<Result>,
 ): Promise<Result> {
-  const { instance, platform, sleeps } = core;
+  const { instance, sleeps } = core;
   try {
     return await control({
       read: rangeReaderOf(core),
       commit: (change) => commitChange(core, change),
-      nowMs: (platform.jobClock ?? GLOBAL_CLOCK).nowMs,
+      nowMs: jobClockOf(core).nowMs,
       sleep: async (ms) => {
         if (!(await sleeps.sleep(ms))) throw new ClientClosedError();
       },

@@ -8,8 +8,11 @@ export interface Task {
   readonly label: string;
   /** Rejects if the cluster would refuse the task. Not called at start with `waitForCluster: false`. */
   prepare(): Promise<void>;
-  /** Resolves after shutdown has begun and the task's methods have returned. */
-  run(): Promise<void>;
+  /**
+   * Resolves after shutdown has begun and the task's methods have returned.
+   * @param announced a cron job calls it when it has tried to tell the cluster of itself
+   */
+  run(announced?: () => void): Promise<void>;
 }
 
 /** What a task needs from its application. */

@@ -17,7 +17,8 @@ export type Trigger =
   | {
       readonly decorator: 'LeaderOnly';
       readonly name: string;
-      readonly autoStart: boolean;
+      /** Discovery fills in the default, which depends on the method's other decorators. */
+      readonly autoStart: boolean | undefined;
       readonly startEarly: boolean;
     }
   | CronTrigger
@@ -57,15 +58,6 @@ export const isHook = (trigger: Trigger): trigger is HookTrigger =>
 export const isLedElsewhere = (trigger: Trigger, runtime: LatchkeyRuntime): boolean =>
   trigger.decorator === 'LeaderOnly' && !runtime.campaign(trigger.name).isLeading;
 
-/**
- * Logs a declaration that the module will never call. The rest of the application can work without it.
- * @throws Error for a hook, without which the replica would vouch for settings that it has not tried
- */
-export function reportUnused(trigger: Trigger, message: string): void {
-  if (isHook(trigger)) throw new Error(message);
-  logger.error(message);
-}
-
 type BuiltListener = (instance: object) => void;
 /** For each application, the instances built so far, or the explorer's listener once it has one. */
 const built = new WeakMap<ModulesContainer, object[] | BuiltListener>();
@@ -73,9 +65,9 @@ const built = new WeakMap<ModulesContainer, object[] | BuiltListener>();
 /** Stores the trigger on the prototype, where it survives decorators that replace the method. */
 export function addTrigger(prototype: object, key: string | symbol, trigger: Trigger): void {
   const problem = whyNoMethod(trigger.decorator, prototype, key);
-  if (problem !== null) return reportUnused(trigger, problem);
+  if (problem !== null) throw new TypeError(problem);
   const declaration = `@${trigger.decorator} on ${labelOf(prototype, key)}`;
-  if (typeof key === 'symbol') return reportUnused(trigger, `${declaration} needs a method whose name is not a symbol`);
+  if (typeof key === 'symbol') throw new TypeError(`${declaration} needs a method whose name is not a symbol`);
   const others: readonly Trigger[] = Reflect.getOwnMetadata(TRIGGERS, prototype, key) ?? [];
   Reflect.defineMetadata(TRIGGERS, [...others, trigger], prototype, key);
   if (APPLICATION in prototype) return;

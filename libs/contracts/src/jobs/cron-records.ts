@@ -107,6 +107,8 @@ export class CronKeys {
   readonly checkpoints: string;
   /** The fencing token of the last run that released its lock before it ended. Attached to that run's session. */
   readonly released: string;
+  /** Written and deleted at once, to read the cluster's time. */
+  readonly clock: string;
   /** Followed by a session's lease, to which the key is attached: a `CronReplicaRecord`. */
   readonly replicas: string;
 
@@ -122,6 +124,7 @@ export class CronKeys {
     this.request = `${this.records}request`;
     this.checkpoints = `${this.records}saved-`;
     this.released = `${this.records}released`;
+    this.clock = `${this.records}clock`;
     // With the longest name of a lock, this makes the longest key that a node accepts.
     this.replicas = `${this.records}lease-`;
   }

@@ -18,7 +18,7 @@ import { cluster, logged, startReplica, useAuthentication, useReplicas } from '.
 
 useReplicas();
 
-const cleanupService = (options: CronOnceOptions = {}) => {
+const cleanupService = (options: CronOnceOptions = { name: 'cleanup' }) => {
   class CleanupService {
     @CronOnce('@daily', options) run() {
       return 'cleaned';
@@ -48,43 +48,38 @@ describe('the name of a job', () => {
     return startReplica({ imports: [Users, Files] });
   };
 
-  it('fails the start if two classes share it and their schedule', async () => {
+  it('fails the start if two classes share it', async () => {
     await expect(startWith(cleanupService(), cleanupService())).rejects.toThrow(
-      'the same name "CleanupService.run" (in Users and Files)',
+      'the same name "cleanup" (in Users and Files)',
     );
   });
 
-  it('is logged if their schedules differ, or one class is provided twice', async () => {
+  it('is logged if one class is provided twice', async () => {
     const Service = cleanupService();
-    await startWith(Service, cleanupService({ timeZone: 'Asia/Tokyo' }));
     await startWith(Service, Service);
-    expect(logged).toEqual([
-      expect.stringContaining('only one runs when both are due'),
-      expect.stringContaining('runs on the instance in Users, and not on the one in Files'),
-    ]);
+    expect(logged).toEqual([expect.stringContaining('runs on the instance in Users, and not on the one in Files')]);
   });
 
-  it('is the same on every replica for a class from mixin()', async () => {
-    for (const _replica of [1, 2]) await startWith(mixin(cleanupService()), mixin(cleanupService()));
-    expect(logged.map((line) => /called "(.*?)"/.exec(line)?.[1])).toEqual(
-      [1, 2, 1, 2].map((place) => `CleanupService.run#${place}`),
+  it('is required, and the error gives each former name', async () => {
+    class Invoices extends cleanupService({ disabled: true }) {}
+    await expect(startWith(cleanupService({}), Invoices)).rejects.toThrow(
+      /needs the option "name".*name: 'CleanupService.run' }.* in Users.*name: 'Invoices.run' }/,
     );
-  });
-
-  it.each(['e', '_Billing', 'Billing$1'])('is logged if a build has renamed the class to %s', async (value) => {
-    await startReplica({ providers: [Object.defineProperty(cleanupService(), 'name', { value })] });
-    expect(logged).toEqual([expect.stringContaining('the build seems to rename classes')]);
+    await expect(startWith(mixin(cleanupService({})), mixin(cleanupService({})))).rejects.toThrow(
+      /'CleanupService.run#1'.*'CleanupService.run#2'/,
+    );
   });
 });
 
 describe('a declaration that cannot work', () => {
-  it('fails the start in a request-scoped class, and is logged for such a factory', async () => {
+  it('fails the start in a request-scoped class or factory', async () => {
     const Service = cleanupService();
     const scoped = { provide: Service, scope: Scope.REQUEST };
     const message = 'CleanupService.run needs a singleton';
     await expect(startReplica({ providers: [{ ...scoped, useClass: Service }] })).rejects.toThrow(message);
-    await startReplica({ providers: [{ ...scoped, useFactory: () => new Service() }] });
-    expect(logged).toEqual([expect.stringContaining(message)]);
+    await expect(startReplica({ providers: [{ ...scoped, useFactory: () => new Service() }] })).rejects.toThrow(
+      message,
+    );
   });
 
   it('is logged: a leader method of a class that is provided twice', async () => {
@@ -102,7 +97,7 @@ describe('a declaration that cannot work', () => {
     expect(logged).toEqual([expect.stringContaining('@CronOnce on CleanupService.run will never run')]);
   });
 
-  it('is logged in a guard and in a lazy module, where a hook fails the load', async () => {
+  it('fails the start in a guard, and the load of a lazy module', async () => {
     class Guard extends cleanupService() {
       canActivate() {
         return true;
@@ -111,45 +106,26 @@ describe('a declaration that cannot work', () => {
     @Controller()
     @UseGuards(Guard)
     class Routes {}
-    const loader = (await startReplica({ controllers: [Routes] })).get(LazyModuleLoader);
+    await expect(startReplica({ controllers: [Routes] })).rejects.toThrow('Guard.run will never run');
+    const loader = (await startReplica({})).get(LazyModuleLoader);
     @Module({ providers: [Worker] })
     class Lazy {}
-    await loader.load(() => Lazy);
-    expect(logged.map((line) => /on (\S+) will never run/.exec(line)?.[1])).toEqual([
-      'Guard.run',
-      'Worker.relay',
-      'Worker.report',
-      'Worker.changed',
-    ]);
-    class Pool extends cleanupService() {
-      @ConfigHealth('shop') isHealthy() {}
-    }
-    @Module({ providers: [Pool] })
-    class WithHook {}
-    await expect(loader.load(() => WithHook)).rejects.toThrow('Pool.isHealthy will never run');
+    await expect(loader.load(() => Lazy)).rejects.toThrow('Worker.relay will never run');
   });
 
-  it.each([
-    ['refused', LeaderOnly('a')],
-    ['refused', Locked('a')],
-    ['refused', ConfigHealth('a')],
-    ['logged', CronOnce('@daily')],
-    ['logged', OnConfigChange('shop')],
-  ])('is %s on a static method and on a property (%#)', (outcome, decorator) => {
-    class Jobs {
-      static run() {}
-      arrow = () => {};
-    }
-    const thrown: string[] = [];
-    for (const [target, key] of [[Jobs, 'run'] as const, [Jobs.prototype, 'arrow'] as const])
-      try {
-        decorator(target, key, Object.getOwnPropertyDescriptor(target, key) ?? {});
-      } catch (error) {
-        thrown.push(String(error));
+  it.each([LeaderOnly('a'), Locked('a'), ConfigHealth('a'), CronOnce('@daily', { name: 'a' }), OnConfigChange('shop')])(
+    'is refused on a static method and on a property (%#)',
+    (decorator) => {
+      class Jobs {
+        static run() {}
+        arrow = () => {};
       }
-    const messages = ['run', 'arrow'].map((key) => expect.stringContaining(`Jobs.${key} needs an instance method`));
-    expect({ refused: thrown, logged }).toEqual({ refused: [], logged: [], [outcome]: messages });
-  });
+      for (const [target, key] of [[Jobs, 'run'] as const, [Jobs.prototype, 'arrow'] as const])
+        expect(() => decorator(target, key, Object.getOwnPropertyDescriptor(target, key) ?? {})).toThrow(
+          `Jobs.${key} needs an instance method`,
+        );
+    },
+  );
 
   it('fails the start: a name that the cluster refuses', async () => {
     await expect(startReplica({ providers: [cleanupService({ name: 'x'.repeat(600) })] })).rejects.toThrow(

@@ -1,7 +1,8 @@
 import type { DiscoveryService, MetadataScanner } from '@nestjs/core';
+import { hasOtherCaller } from '../leader/other-callers.js';
 import { logger } from '../logging.js';
 import { labelOf } from '../method-wrapper.js';
-import { isHook, reportUnused, triggersOf, type Trigger } from '../triggers.js';
+import { isHook, triggersOf, type Trigger } from '../triggers.js';
 
 export type DecoratedMethod = {
   readonly trigger: Trigger;
@@ -35,9 +36,15 @@ export function instancesOf(discovery: DiscoveryService): ReadonlyMap<object, Wr
 
 export function decoratedMethodsOf(instance: object, scanner: MetadataScanner): readonly DecoratedMethod[] {
   const prototype: object = Object.getPrototypeOf(instance);
-  return scanner
-    .getAllMethodNames(prototype)
-    .flatMap((key) => triggersOf(prototype, key).map((trigger) => ({ trigger, key, label: labelOf(prototype, key) })));
+  return scanner.getAllMethodNames(prototype).flatMap((key) =>
+    triggersOf(prototype, key).map((declared) => {
+      const trigger =
+        declared.decorator === 'LeaderOnly'
+          ? { ...declared, autoStart: declared.autoStart ?? !hasOtherCaller(prototype, key) }
+          : declared;
+      return { trigger, key, label: labelOf(prototype, key) };
+    }),
+  );
 }
 
 /** @throws Error naming a declaration that could not work */
@@ -46,14 +53,8 @@ export function declarationsOf(instances: ReadonlyMap<object, Wrapper>, scanner:
   for (const [instance, wrapper] of instances) {
     for (const method of decoratedMethodsOf(instance, scanner)) {
       const { trigger, key } = method;
-      if (isCalledByModule(trigger) && (wrapper.isTransient || !wrapper.isDependencyTreeStatic())) {
-        const message = `${describeMethod(method)} needs a singleton, not a request-scoped or transient provider`;
-        if (wrapper.instance) throw new Error(message);
-        // The provider comes from a factory that has not run yet. Earlier releases let such an application start, so
-        // this logs an error instead of throwing.
-        reportUnused(trigger, message);
-        continue;
-      }
+      if (isCalledByModule(trigger) && (wrapper.isTransient || !wrapper.isDependencyTreeStatic()))
+        throw new Error(`${describeMethod(method)} needs a singleton, not a request-scoped or transient provider`);
       const call = (argument: unknown): unknown => wrapper.instance[key](argument);
       declarations.push({ ...method, instance, moduleName: wrapper.host?.name ?? 'a module', call });
     }
@@ -63,7 +64,8 @@ export function declarationsOf(instances: ReadonlyMap<object, Wrapper>, scanner:
   return declarations;
 }
 
-export const isCalledByModule = (trigger: Trigger): boolean => trigger.decorator !== 'LeaderOnly' || trigger.autoStart;
+export const isCalledByModule = (trigger: Trigger): boolean =>
+  trigger.decorator !== 'LeaderOnly' || trigger.autoStart === true;
 
 /**
  * Warns of a `@LeaderOnly` method that several instances run. It is allowed, because they may be configured for

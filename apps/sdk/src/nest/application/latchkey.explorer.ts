@@ -1,6 +1,7 @@
 import { Inject, Injectable, type OnModuleInit } from '@nestjs/common';
 import { DiscoveryService, MetadataScanner, ModulesContainer } from '@nestjs/core';
 import { inBackground } from '../../waiting/background.js';
+import { CORES } from '../../client-internals.js';
 import { refuseGeneratorFunction } from '../../config/live/hook-results.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { withoutGrantCommands } from '../../jobs/grant-commands.js';
@@ -81,11 +82,19 @@ export class LatchkeyExplorer {
       for (const { hooks } of this.runtime.liveConfigs) await hooks.start();
       await this.runtime.readers?.reportAll();
       this.factory.hasStarted = true;
-      for (const declaration of this.waiting.keys()) this.launch(declaration);
+      const announcements: Promise<void>[] = [];
+      for (const declaration of this.waiting.keys()) {
+        if (declaration.trigger.decorator !== 'CronOnce') this.launch(declaration);
+        else announcements.push(new Promise((announced) => this.launch(declaration, announced)));
+      }
+      // The controls of a job work only once the cluster knows of it.
+      const core = CORES.get(this.runtime.client);
+      if (core !== undefined && announcements.length > 0 && this.runtime.options.waitForCluster !== false)
+        await core.sleeps.outlasts(Promise.all(announcements), core.requests.requestTimeoutMs);
     }));
   }
 
-  private launch(declaration: Declaration): void {
+  private launch(declaration: Declaration, announced?: () => void): void {
     const { trigger, label, call } = declaration;
     const task = this.waiting.get(declaration);
     if (task === undefined) return;
@@ -96,7 +105,7 @@ export class LatchkeyExplorer {
       if (this.running.has(task)) return;
       this.running.add(task);
       this.runtime.work
-        .track(task.label, task.run())
+        .track(task.label, task.run(announced))
         .catch((error: unknown) => logFailure(`${task.label} has stopped`, error));
     });
   }

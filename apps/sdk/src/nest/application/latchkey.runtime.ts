@@ -5,6 +5,7 @@ import type { ReaderRegistry } from '../../config/readers/reader-registry.js';
 import { Latchkey } from '../../latchkey.js';
 import type { OpenLiveConfig } from '../config/config-source.js';
 import { GLOBAL_CLOCK, type JobClock } from '../../waiting/job-clock.js';
+import { jobClockOf } from '../../jobs/corrected-clock.js';
 import type { JobLog } from '../../jobs/job-logger.js';
 import { Problems } from '../../jobs/problems.js';
 import { Campaign } from '../leader/campaign.js';
@@ -22,7 +23,7 @@ export class LatchkeyRuntime {
   readonly work: RunningWork;
   readonly problems: Problems;
   readonly log: JobLog = logger;
-  readonly clock: JobClock = GLOBAL_CLOCK;
+  readonly clock: JobClock;
   readonly isUnitTest: boolean;
   /** The objects of `forFeature`. */
   readonly liveConfigs: OpenLiveConfig[] = [];
@@ -45,6 +46,8 @@ export class LatchkeyRuntime {
     this.work = new RunningWork(register, (facts) => facts.endsAtShutdown ?? (waitsForClient && !facts.stop));
     register.ending.signal.addEventListener('abort', () => this.stop());
     if (!this.runsJobs) this.readers?.withdraw();
+    const core = CORES.get(client);
+    this.clock = core ? jobClockOf(core) : GLOBAL_CLOCK;
     this.isUnitTest = factory.hasTestBackend;
     setMaxListeners(0, this.#stop.signal, this.#stopWaiting.signal);
     this.problems = new Problems(this.stopping, logger);

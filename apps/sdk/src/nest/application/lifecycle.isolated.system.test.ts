@@ -49,7 +49,7 @@ describe("a provider's life", () => {
         await new Promise((resolve) => setTimeout(resolve, 500));
         events.push('leader');
       }
-      @CronOnce('* * * * * *') tick() {
+      @CronOnce('* * * * * *', { name: 'tick' }) tick() {
         events.push('cron');
       }
       @OnConfigChange('shop') changed() {
@@ -101,10 +101,10 @@ describe("a provider's life", () => {
     class Jobs {
       readonly cancelled = new Gate();
       endless: Promise<unknown> | null = null;
-      @CronOnce('* * * * * *') async cancellable() {
+      @CronOnce('* * * * * *', { name: 'cancellable' }) async cancellable() {
         await this.cancelled.pass();
       }
-      @CronOnce('* * * * * *') async untilLost({ signal }: CronContext) {
+      @CronOnce('* * * * * *', { name: 'untilLost' }) async untilLost({ signal }: CronContext) {
         await (this.endless = once(signal, 'abort'));
       }
       onModuleDestroy() {
@@ -124,7 +124,9 @@ it('gives every fire time of a leader-only job to the leader', async () => {
   useFakeTime();
   const fireTimes: number[] = [];
   class Reports {
-    @CronOnce('* * * * * *') @LeaderOnly('reports', { autoStart: false }) async send({ fireTime }: CronContext) {
+    @CronOnce('* * * * * *', { name: 'send' }) @LeaderOnly('reports', { autoStart: false }) async send({
+      fireTime,
+    }: CronContext) {
       fireTimes.push(fireTime.getTime() / 1_000);
     }
   }
@@ -271,7 +273,7 @@ describe('runJobs: false', () => {
     @LeaderOnly('relay', { startEarly: true }) async relay() {
       this.events.push('leader');
     }
-    @CronOnce('* * * * * *') tick() {
+    @CronOnce('* * * * * *', { name: 'tick' }) tick() {
       this.events.push('cron');
     }
     @ApplyConfig('shop') apply({ max = 0 }) {

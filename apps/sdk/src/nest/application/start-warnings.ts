@@ -2,7 +2,7 @@
 import { Logger } from '@nestjs/common';
 import type { DiscoveryService, MetadataScanner, ModulesContainer } from '@nestjs/core';
 import { logger } from '../logging.js';
-import { isHook, isLedElsewhere, reportUnused, watchBuilt } from '../triggers.js';
+import { isHook, isLedElsewhere, watchBuilt } from '../triggers.js';
 import { decoratedMethodsOf, describeMethod, instancesOf, isCalledByModule, type Declaration } from './discovery.js';
 import type { LatchkeyRuntime } from './latchkey.runtime.js';
 
@@ -27,11 +27,10 @@ export function watchForUndiscovered(
         continue;
       const name = describeMethod(method);
       if (!classes.has(instance.constructor))
-        reportUnused(
-          trigger,
+        throw new Error(
           `${name} will never run: it must be in a provider or controller of a module that is not loaded lazily`,
         );
-      else if (isHook(trigger))
+      if (isHook(trigger))
         logger.warn(`${name} runs on the provider, but not on the guard, pipe or lazily loaded instance of its class`);
     }
     reported.add(instance.constructor);

@@ -7,7 +7,8 @@ import { labelOf } from '../method-wrapper.js';
 import { addTrigger } from '../triggers.js';
 
 export type CronOnceOptions = {
-  /** Identifies the job in the whole cluster. Default: `Class.method`. */
+  // The type does not demand it, because only the error at the start can give the name that keeps a job's history.
+  /** Identifies the job in the whole cluster, so no other service may use it. Without it, the application does not start. */
   readonly name?: string;
   /** An IANA time zone. Default UTC, so that replicas in different zones agree on the fire times. */
   readonly timeZone?: string;

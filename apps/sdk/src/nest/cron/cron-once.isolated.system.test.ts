@@ -21,7 +21,7 @@ function startJob(
   options: CronOnceOptions = {},
 ): ReturnType<typeof startReplica> {
   class Reports {
-    @CronOnce(expression, options)
+    @CronOnce(expression, { name: 'Reports.write', ...options })
     async write({ fireTime }: CronContext): Promise<void> {
       starts.push(fireTime.toISOString().slice(11, 16));
       await work?.();
@@ -98,14 +98,15 @@ describe('@CronOnce', () => {
     expect(starts).toEqual(['00:01', '00:03']);
   });
 
-  it('logs the fire times that passed while no replica was up', async () => {
+  it("logs the fire times that passed while no replica was up, and runs the last minute's", async () => {
     const first = await startJob();
     await passMinutes(1);
     await first.close();
     await passMinutes(2);
     await startJob();
     await passMinutes(1);
-    expect(logged).toEqual([expect.stringMatching(/ran on no replica .* from \S+T00:02\S+ until \S+T00:04/)]);
+    expect(logged).toEqual([expect.stringMatching(/ran on no replica .* from \S+T00:02\S+ until \S+T00:03/)]);
+    expect(starts).toEqual(['00:01', '00:03', '00:04']);
   });
 
   it('runs late after a short outage, in the given time zone', async () => {
@@ -162,7 +163,7 @@ describe('@CronOnce', () => {
   it('repeats a run with catchUp whose pool onModuleDestroy has closed', async () => {
     class Billing {
       closePool?: (error: Error) => void;
-      @CronOnce('1 0 * * *', { catchUp: true }) bill() {
+      @CronOnce('1 0 * * *', { name: 'Billing.bill', catchUp: true }) bill() {
         return starts.push('bill') === 1 ? new Promise((_, reject) => (this.closePool = reject)) : undefined;
       }
       onModuleDestroy() {

@@ -1,25 +1,24 @@
+import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import type { Declaration } from '../application/discovery.js';
 import { logger } from '../logging.js';
 import type { CronTrigger } from '../triggers.js';
 
 /** The name that Nest's `mixin()` gives a class. */
 const RANDOM_CLASS_NAME = /^[\da-f]{21}$/;
-/** What minifiers and bundlers make of a class's name. */
-const GENERATED_CLASS_NAME = /^([a-z$]?.?|_.*|.*\$\d+)$/;
 
 type Job = Declaration & { readonly trigger: CronTrigger };
 
 /**
- * Names the enabled jobs. A name identifies a job in the whole cluster, so it must be the same on every replica and belong to one method.
+ * The enabled jobs and their names. A name identifies a job in the whole cluster, so it must belong to one method.
  * A class that is provided several times has its jobs on the first instance.
- * @throws Error if two jobs would take each other's fire times
+ * @throws Error if a job has no name, or two jobs would take each other's fire times
  */
 export function nameJobs(declarations: readonly Declaration[]): ReadonlyMap<Job, string> {
   const names = new Map<Job, string>();
-  const mixins: Job[] = [];
-  for (const job of declarations.filter((each): each is Job => each.trigger.decorator === 'CronOnce')) {
-    const name = job.trigger.name ?? defaultName(job, mixins);
-    // After the naming, which counts the mixins and must not depend on the process.
+  const jobs = declarations.filter((each): each is Job => each.trigger.decorator === 'CronOnce');
+  for (const job of jobs) {
+    const { name } = job.trigger;
+    if (!name) throw missingNames(jobs.filter(({ trigger }) => !trigger.name));
     if (job.trigger.isDisabled()) continue;
     const others = [...names.keys()].filter((other) => names.get(other) === name);
     const first = others.find((other) => other.trigger === job.trigger && other.label === job.label);
@@ -35,32 +34,30 @@ export function nameJobs(declarations: readonly Declaration[]): ReadonlyMap<Job,
   return names;
 }
 
-function defaultName(job: Job, mixins: Job[]): string {
-  const { trigger, label, instance, moduleName } = job;
-  const advice = `@CronOnce on ${trigger.declaredAs} in ${moduleName} needs the option "name"`;
-  if (!RANDOM_CLASS_NAME.test(instance.constructor.name)) {
-    if (GENERATED_CLASS_NAME.test(instance.constructor.name))
-      logger.warn(`${advice}: the build seems to rename classes, so replicas of two builds could each run the job`);
-    return label;
-  }
-  mixins.push(job);
-  const labels = new Set(
-    mixins.filter((each) => each.trigger.declaredAs === trigger.declaredAs).map((each) => each.label),
+/** A class's name is no default: two services can have the same class, and would then share one job. */
+function missingNames(jobs: readonly Job[]): InvalidArgumentError {
+  const steps = new Set(
+    jobs.map((job) => `{ name: '${formerName(job, jobs)}' } for ${job.trigger.declaredAs} in ${job.moduleName}`),
   );
-  const name = `${trigger.declaredAs}#${[...labels].indexOf(label) + 1}`;
-  logger.warn(
-    `${advice}: mixin() names the class at random, so the job is called "${name}" after the order of the providers`,
+  return new InvalidArgumentError(
+    `@CronOnce needs the option "name", which no other service may use. A job that has run without one keeps its history under its former name: ${[...steps].join('; ')}`,
+    { details: { field: 'name' } },
   );
-  return name;
+}
+
+/** The name that releases before 2.0.0 gave a job. */
+function formerName({ trigger, label, instance }: Job, jobs: readonly Job[]): string {
+  if (!RANDOM_CLASS_NAME.test(instance.constructor.name)) return label;
+  const mixins = jobs.filter(
+    (each) => each.trigger.declaredAs === trigger.declaredAs && RANDOM_CLASS_NAME.test(each.instance.constructor.name),
+  );
+  return `${trigger.declaredAs}#${[...new Set(mixins.map((each) => each.label))].indexOf(label) + 1}`;
 }
 
 function checkSharedName(name: string, other: Job, job: Job): void {
   // One method may have several schedules.
   if (other.instance.constructor === job.instance.constructor && other.label === job.label) return;
-  const clash = `@CronOnce: ${other.label} and ${job.label} have the same name "${name}" (in ${other.moduleName} and ${job.moduleName})`;
-  if (other.label !== job.label || scheduleText(other) === scheduleText(job))
-    throw new Error(`${clash}, so only one would run; give each its own "name"`);
-  logger.warn(`${clash}, so only one runs when both are due; give each its own "name"`);
+  throw new Error(
+    `@CronOnce: ${other.label} and ${job.label} have the same name "${name}" (in ${other.moduleName} and ${job.moduleName}), so only one would run; give each its own "name"`,
+  );
 }
-
-const scheduleText = ({ trigger, instance }: Job): string => `${trigger.expressionOf(instance)} ${trigger.timeZone}`;

@@ -1,10 +1,13 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { optionCheck, FLAG } from '../../options/option-checks.js';
-import { labelOf, whyNoMethod, wrapMethod } from '../method-wrapper.js';
+import { labelOf, wrapMethod } from '../method-wrapper.js';
 import { addTrigger } from '../triggers.js';
 
 export type LeaderOnlyOptions = {
-  /** Whether the module calls the method after each election. Set it to false when `@Interval` or the like calls it. Default true. */
+  /**
+   * Whether the module calls the method after each election. Set it to false if your own code calls it.
+   * Default: true, unless it is a route or a handler, or has a decorator such as `@Cron` or `@OnEvent`.
+   */
   readonly autoStart?: boolean;
   /** Campaigns right after the provider's own `onModuleInit`, so that a bootstrap hook can wait for the method. Default false. */
   readonly startEarly?: boolean;
@@ -14,17 +17,15 @@ const checkOptions = optionCheck<LeaderOnlyOptions>('@LeaderOnly', { autoStart: 
 
 /**
  * Calls the method with a `LeaderContext` each time this replica wins the election. It must stop when the context's signal aborts.
- * Any other call runs only on the leader, and resolves to `undefined` elsewhere.
+ * It does not start a method that Nest calls, such as a route. Any other call runs only on the leader, and resolves to `undefined` elsewhere.
  */
 export function LeaderOnly(name: string, options: LeaderOnlyOptions = {}): MethodDecorator {
   checkOptions(options);
   if (typeof name !== 'string' || name === '')
     throw new InvalidArgumentError('@LeaderOnly needs the name of an election', { details: { field: 'name' } });
   return (target, key, descriptor) => {
-    const problem = whyNoMethod('LeaderOnly', target, key);
-    if (problem !== null) throw new TypeError(problem);
     const startEarly = options.startEarly ?? false;
-    addTrigger(target, key, { decorator: 'LeaderOnly', name, autoStart: options.autoStart ?? true, startEarly });
+    addTrigger(target, key, { decorator: 'LeaderOnly', name, autoStart: options.autoStart, startEarly });
     wrapMethod({ target, key, descriptor }, ({ runtime, proceed }) =>
       runtime.campaign(name).ifLeading(labelOf(target, key), proceed),
     );

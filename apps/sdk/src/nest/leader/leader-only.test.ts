@@ -1,8 +1,9 @@
-import { Scope } from '@nestjs/common';
+import { Get, Scope, SetMetadata } from '@nestjs/common';
+import { SubscribeMessage } from '@nestjs/websockets';
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../../../test/support/eventually.js';
 import { Latchkey } from '../../index.js';
-import { currentLock, LeaderOnly, type LeaderContext } from '../index.js';
+import { CronOnce, currentLock, LeaderOnly, type LeaderContext } from '../index.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
@@ -59,6 +60,35 @@ describe('@LeaderOnly', () => {
     await elected(consumer, 2);
     expect(consumer.terms.map(({ signal }) => signal.aborted)).toEqual([true, false]);
     expect(logged).toEqual(['Failing.consume failed: Error: broker down']);
+  });
+
+  it.each<[string, MethodDecorator, boolean]>([
+    ['a route', Get(), false],
+    ['a message', SubscribeMessage('bill'), false],
+    // What the decorators of @nestjs/schedule and @nestjs/event-emitter do.
+    ['@Cron', SetMetadata('SCHEDULER_TYPE', 1), false],
+    ['@OnEvent', SetMetadata('EVENT_LISTENER_METADATA', []), false],
+    ['@CronOnce', CronOnce('0 0 29 2 *', { name: 'bill' }), false],
+    ['other metadata', SetMetadata('team', 'billing'), true],
+  ])('starts a method only if nothing else calls it: %s', async (_what, Other, isStarted) => {
+    const calls: string[] = [];
+    class Above extends Consumer {
+      @Other @LeaderOnly('consumer') async bill() {
+        calls.push('above');
+      }
+    }
+    class Below extends Consumer {
+      @LeaderOnly('consumer') @Other async bill() {
+        calls.push('below');
+      }
+    }
+    for (const Billing of [Above, Below]) {
+      const replica = await startReplica({ providers: [Billing] });
+      await elected(replica.get(Billing), 1);
+      await replica.get(Billing).bill();
+      await replica.close();
+    }
+    expect(calls).toEqual(isStarted ? ['above', 'above', 'below', 'below'] : ['above', 'below']);
   });
 
   it.each([Scope.REQUEST, Scope.TRANSIENT])('refuses a provider of scope %i', async (scope) => {

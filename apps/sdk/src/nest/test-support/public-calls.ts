@@ -69,7 +69,7 @@ export const NEST_SUBJECTS: Readonly<Record<string, Subject>> = {
       {
         Locked: { args: ['a', {}], options: LOCKED, enums: ['mode'], alsoTakes: lockNames },
         LeaderOnly: { args: ['a', {}], options: { autoStart: false, startEarly: true } },
-        CronOnce: { args: [SCHEDULE, {}], options: { ...CRON, name: 'a' } },
+        CronOnce: { args: [SCHEDULE, { name: 'a' }], options: { ...CRON, name: 'a' } },
         Partitioned: { args: ['a', { count: 2 }], options: PARTITIONS, alsoTakes: namesFunction },
         OnConfigChange: {
           args: ['a', 'b', {}],

@@ -5,6 +5,7 @@ import { createTestCluster } from '@latchkey/testing';
 import { describe, expect, it } from 'vitest';
 import { Latchkey, LockHeldError } from '../../index.js';
 import {
+  CronOnce,
   currentLock,
   LATCHKEY_OPTIONS,
   latchkeyConfigLoader,
@@ -47,6 +48,20 @@ describe('LatchkeyTestingModule', () => {
     const before = await module.get(Outbox).poll();
     await module.init();
     expect(await module.get(Outbox).poll()).toBeGreaterThan(before);
+    await module.close();
+  });
+
+  it('runs a job on request right after init', async () => {
+    class Reports {
+      count = 0;
+      @CronOnce('0 0 29 2 *', { name: 'report' }) write() {
+        this.count += 1;
+      }
+    }
+    const module = await Test.createTestingModule({ imports: [LatchkeyTestingModule], providers: [Reports] }).compile();
+    await module.init();
+    expect(await module.get(Latchkey).job('report').run()).toMatchObject({ outcome: 'succeeded' });
+    expect(module.get(Reports).count).toBe(1);
     await module.close();
   });
 

@@ -1,0 +1,48 @@
+/** Fixes of options, jobs and leaders. */
+export const FIXES_2_0_JOBS = [
+  {
+    id: 'sdk-ignores-unknown-option',
+    breaks: 'a lock has no limit although the program set one',
+    file: 'apps/sdk/src/options/option-checks.ts',
+    find: 'else if (options[name] !== undefined) throw unknown(name);\n',
+    replace: '\n',
+    tests: ['apps/sdk/src/options/option-checks.test.ts'],
+    undoes: { release: '2.0.0', fix: 'mistyped option is refused' },
+  },
+  {
+    id: 'leader-starts-route',
+    breaks: 'a route or a monthly job runs at each deploy',
+    file: 'apps/sdk/src/nest/application/discovery.ts',
+    find: '!hasOtherCaller(prototype, key)',
+    replace: 'true',
+    tests: ['apps/sdk/src/nest/leader/leader-only.test.ts'],
+    undoes: { release: '2.0.0', fix: 'does not start a method' },
+  },
+  {
+    id: 'job-named-after-class',
+    breaks: 'two services share one job',
+    file: 'apps/sdk/src/nest/cron/job-names.ts',
+    find: 'const { name } = job.trigger;',
+    replace: 'const { name = job.label } = job.trigger;',
+    tests: ['apps/sdk/src/nest/application/declarations.isolated.system.test.ts'],
+    undoes: { release: '2.0.0', fix: 'no longer share a job' },
+  },
+  {
+    id: 'job-follows-wrong-clock',
+    breaks: 'a replica whose clock is ahead runs early, and blocks the job',
+    file: 'apps/sdk/src/jobs/corrected-clock.ts',
+    find: 'this.#correctedMs() ?? this.own.nowMs()',
+    replace: 'this.own.nowMs()',
+    tests: ['apps/sdk/src/cron/wrong-clocks.test.ts'],
+    undoes: { release: '2.0.0', fix: 'follows the clock of the cluster' },
+  },
+  {
+    id: 'job-starts-ahead',
+    breaks: 'a role without the records runs a job early',
+    file: 'apps/sdk/src/cron/cron-turns.ts',
+    find: 'firedMs !== null && firedMs > host.clock.nowMs()',
+    replace: 'false',
+    tests: ['apps/sdk/src/cron/wrong-clocks.test.ts'],
+    undoes: { release: '2.0.0', fix: 'follows the clock of the cluster' },
+  },
+];
