@@ -212,7 +212,7 @@ export const SDK_MUTANTS = [
     id: 'sdk-inner-release-frees-the-lock',
     breaks: 'a re-entered lock ends with the inner call',
     file: 'apps/sdk/src/locks/lock.ts',
-    find: 'this.entry.users === 0 ?',
+    find: 'entry.users === 0 ?',
     replace: 'true ?',
     tests: EXCLUSION,
   },

@@ -35,7 +35,7 @@ export const SHUTDOWN_MUTANTS = [
     id: 'shutdown-skips-timed-runs',
     breaks: 'the client closes under the function of a timed lock',
     file: 'apps/sdk/src/locks/timed/timed-lock-handle.ts',
-    find: 'callFunction(this.#client.queues.work, this.name, undefined, ',
+    find: 'callFunction(this.#client.queues.work, this.name, state, ',
     replace: 'Promise.resolve().then(',
     tests: simulated('timedLock'),
   },

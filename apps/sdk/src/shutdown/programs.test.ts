@@ -61,7 +61,7 @@ const programs = fc.record({
       kind: keysOf(KINDS),
       steps: fc.constantFrom(1, 2, 3, 9),
       obeysSignal: fc.boolean(),
-      maxHoldMs: fc.constantFrom(undefined, undefined, 2.5 * STEP_MS),
+      maxHoldMs: fc.constantFrom(undefined, undefined, 3 * STEP_MS),
     }),
     { minLength: 1, maxLength: 3 },
   ),

@@ -1,5 +1,6 @@
 // @module-tag posix
 import { expect, it } from 'vitest';
+import { REQUESTS_WAIT_MS } from '../../../../apps/sdk/src/nest/application/graceful-shutdown.js';
 import { DEFAULT_SHUTDOWN_TIMEOUT_MS } from '../../../../apps/sdk/src/shutdown/client-shutdown.js';
 import { codeBlocks, readDocuments } from '../documents.js';
 import { findServices, LOCKS, NOT_DEPLOYED, REQUESTS, SERVICES, STOP_LINE, WITHOUT_STEP } from './services.js';
@@ -67,8 +68,8 @@ it('has one main.ts for Nest, in every page and example', () => {
 it("leaves each server's shutdown time to end within the usual grace period", () => {
   const [graceMs, closeMs] = [30_000, 2_000];
   const waits = CODE.flatMap(({ text }) => [
-    ...text.matchAll(/(?:closeAllConnections\(\), |finishRequests\(\), sleep\()([\d_]+)/g),
+    ...text.matchAll(/closeAllConnections\(\), ([\d_]+)/g),
   ]).map(([, digits = '']) => Number(digits.replaceAll('_', '')));
-  expect(waits.length).toBeGreaterThan(5);
-  expect(Math.max(...waits) + DEFAULT_SHUTDOWN_TIMEOUT_MS + closeMs).toBeLessThan(graceMs);
+  expect(waits.length).toBeGreaterThan(1);
+  expect(Math.max(...waits, REQUESTS_WAIT_MS) + DEFAULT_SHUTDOWN_TIMEOUT_MS + closeMs).toBeLessThan(graceMs);
 });

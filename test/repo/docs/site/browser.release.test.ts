@@ -154,7 +154,7 @@ describe('the site of the manual', { tags: ['chromium'] }, () => {
 
   it.each([
     ['LOCK_NOT_HELD', /errors\.html#lock_not_held$/],
-    ['LATCHKEY_SELF_WAIT', /sdk-warnings\.html#latchkey_self_wait$/],
+    ['LATCHKEY_LISTENER_FAILED', /sdk-warnings\.html#latchkey_listener_failed$/],
     [
       '2027-01-04 09:12:44 ERROR [InvoiceService] billing-7f9c: lock invoices/8841 is not held with fencing token 90317; nothing was written',
       /errors\.html#lock_not_held$/,

@@ -8,7 +8,7 @@ import { cluster, logged, startReplica, useReplicas } from '../test-support/repl
 useReplicas();
 
 const logger = { warn() {}, error() {} };
-const DEFAULT = { clientJobsAtShutdown: undefined };
+const KEEP = { clientJobsAtShutdown: undefined, waitForClientWork: false };
 let events: string[];
 beforeEach(() => {
   events = [];
@@ -57,8 +57,8 @@ it.each([
   [{ catchUp: true }, 'destroyed'],
   [{ catchUp: 'all' }, 'handed over'],
   [{ catchUp: true, retry: { attempts: 2 } }, 'handed over'],
-] as const)('by default, the shutdown of a job with %j begins with: %s', async (options, first) => {
-  const app = await start(() => undefined, undefined, DEFAULT);
+] as const)('without waitForClientWork, the shutdown of a job with %j begins with: %s', async (options, first) => {
+  const app = await start(() => undefined, undefined, KEEP);
   await app.get(Latchkey).cron('mail', '2 0 * * *', saveAndWait, { ...options, logger });
   await pass(60_000);
   await Promise.all([app.close(), pass(0)]);
@@ -94,7 +94,7 @@ it.each([
   expect(/has passed.*billing.*feeds.*clientJobsAtShutdown/.test(logged.join())).toBe(isNamed);
 });
 
-it('by default, does not repeat a run that throws during a slow hook, and logs its error as 0.6 does', async () => {
+it('without waitForClientWork, does not repeat a run that throws during a slow hook, and logs its error as 0.6 does', async () => {
   const error = vi.spyOn(logger, 'error');
   const pool = new AbortController();
   const work = vi.fn<() => Promise<void>>(() =>
@@ -106,7 +106,7 @@ it('by default, does not repeat a run that throws during a slow hook, and logs i
       pool.abort();
       setTimeout(end, 8_000);
     });
-  const closed = (await start(work, destroy, DEFAULT)).close();
+  const closed = (await start(work, destroy, KEEP)).close();
   for (let steps = 0; steps < 5; steps += 1) await pass(2_000);
   await closed;
   expect([work.mock.calls.length, await outcomes()]).toEqual([1, ['interrupted']]);

@@ -26,12 +26,12 @@ const CALLS = {
 };
 
 it.each([
-  ['lock', true, 'returned'],
-  ['timedLock', true, 'returned'],
-  ['runOnce', true, 'returned'],
-  ['acquire', true, 'returned'],
-  ['campaign', true, 'returned'],
-  ['join', true, 'returned'],
+  ['lock', undefined, 'returned'],
+  ['timedLock', undefined, 'returned'],
+  ['runOnce', undefined, 'returned'],
+  ['acquire', undefined, 'returned'],
+  ['campaign', undefined, 'returned'],
+  ['join', undefined, 'returned'],
   ['election', false, 'returned'],
   ['timedLock', false, 'destroyed'],
 ] as const)(
@@ -50,20 +50,20 @@ it.each([
     const closed = app.close();
     await cluster.advanceTime(5_000);
     finish.abort();
-    await Promise.all([running, closed, cluster.advanceTime(1_000)]);
+    await Promise.all([waitForClientWork === false ? running.catch(String) : running, closed, cluster.advanceTime(1_000)]);
     expect(events[0]).toBe(first);
   },
 );
 
-it('with waitForClientWork, rejects a caller that waits for a busy lock', async () => {
-  const app = await startReplica({}, { waitForClientWork: true });
+it('rejects a caller that waits for a busy lock', async () => {
+  const app = await startReplica({});
   await (await cluster.connect()).lock('busy').acquire();
   const waiting = app.get(Latchkey).lock('busy').acquire().catch(String);
   await Promise.all([app.close(), cluster.advanceTime(3_000)]);
   expect(await waiting).toBe('UnavailableError: busy: the application is shutting down');
 });
 
-it('with waitForClientWork, grants locks while requests are served, but none once pools may close', async () => {
+it('grants locks while requests are served, but none once pools may close', async () => {
   const results: unknown[] = [];
   const tryLock = async () =>
     results.push(
@@ -77,7 +77,7 @@ it('with waitForClientWork, grants locks while requests are served, but none onc
     beforeApplicationShutdown = tryLock;
     onApplicationShutdown = tryLock;
   }
-  const app = await startReplica({ providers: [Pool] }, { waitForClientWork: true });
+  const app = await startReplica({ providers: [Pool] });
   const client: Latchkey = app.get(Latchkey);
   await Promise.all([app.close(), cluster.advanceTime(3_000)]);
   expect(results).toEqual(['ran', 'ran', 'UNAVAILABLE']);

@@ -83,12 +83,13 @@ describe('@Locked', () => {
   it('re-enters with the same token, and aborts the signal when the session ends', async () => {
     const app = await startReplica({ providers: [Orders] });
     const orders = app.get(Orders);
-    await orders.update(1, async () => {
+    const updated = orders.update(1, async () => {
       expect(await orders.update(1, token)).toBe(token());
       expect(currentLock().signal.aborted).toBe(false);
       await cluster.expireSession(app.get(Latchkey));
-      expect(currentLock().signal.aborted).toBe(true);
+      return currentLock().signal.aborted;
     });
+    await expect(updated).rejects.toMatchObject({ code: 'SESSION_LOST', hasRun: true, result: true });
   });
 
   it('rejects with the cause when an aborted signal ends the method', async () => {
@@ -209,13 +210,25 @@ describe('shutdown', () => {
     expect(await other.read(1, token)).toBeGreaterThan(0);
   });
 
-  it('aborts work that outlasts shutdownTimeoutMs', async () => {
+  it('aborts work that outlasts shutdownTimeoutMs, which keeps its lock', async () => {
     const [app, gate] = [await startReplica({ providers: [Orders] }, { shutdownTimeoutMs: 10 }), new Gate()];
     const running = app.get(Orders).update(1, () => gate.pass().then(() => currentLock().signal.aborted));
     await gate.reachedBy(1);
     await app.close();
+    const lock = (await cluster.connect()).lock('orders/1');
+    expect(await lock.tryAcquire()).toBeNull();
     gate.open();
-    expect(await running).toBe(true);
-    await eventually(() => expect(logged.join()).toContain('releasing the locks of Orders.update'));
+    await expect(running).rejects.toMatchObject({ code: 'CLIENT_CLOSED', hasRun: true, result: true });
+    await lock.acquire();
+    expect(logged.join()).toContain('aborting Orders.update');
+  });
+
+  it.each([true, false])('does not wait for the method that asks for it (waitForClientWork: %s)', async (waitForClientWork) => {
+    const app = await startReplica({ providers: [Orders] }, { waitForClientWork, shutdownTimeoutMs: 3_600_000 });
+    const lock = (await cluster.connect()).lock('orders/1');
+    let other: unknown;
+    await Promise.allSettled([app.get(Orders).update(1, async () => (other = await app.close().then(() => lock.tryAcquire())))]);
+    expect(other).toBeNull();
+    await lock.acquire();
   });
 });

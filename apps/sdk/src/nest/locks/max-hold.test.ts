@@ -1,6 +1,5 @@
-import { once } from 'node:events';
 import { Test } from '@nestjs/testing';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { InvalidArgumentError, LockNotHeldError } from '../../index.js';
 import { currentLock, LatchkeyTestingModule, Locked } from '../index.js';
 
@@ -12,13 +11,14 @@ class Accounts {
 }
 
 it('ends the hold of a method at maxHoldMs, also on the clock of the testing module', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const app = await Test.createTestingModule({ imports: [LatchkeyTestingModule], providers: [Accounts] }).compile();
   onTestFinished(() => app.close());
   const accounts = app.get(Accounts);
-  const reason = await accounts.update((signal) => once(signal, 'abort').then(() => signal.reason));
-  expect(reason).toBeInstanceOf(LockNotHeldError);
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('accounts/7'), expect.anything());
+  let finish = (): void => undefined;
+  const error = await accounts.update(() => new Promise<void>((end) => (finish = end))).catch((thrown) => thrown);
+  finish();
+  expect(error).toBeInstanceOf(LockNotHeldError);
+  expect(error).toMatchObject({ hasRun: true, details: { reason: 'maxHoldMs' } });
   expect(await accounts.update(() => 'again')).toBe('again');
 });
 

@@ -1,0 +1,43 @@
+const PROGRAMS = ['apps/sdk/src/shutdown/programs.test.ts'];
+const KEEPS = { release: '2.0.0', fix: 'keep a lock until its function ends' };
+const REJECTS = { release: '2.0.0', fix: 'whose lock was lost rejects' };
+
+/** Fixes of stopping a client, and of a lost lock. */
+export const FIXES_2_0_STOPPING = [
+  {
+    id: 'close-frees-running-locks',
+    breaks: 'close() frees a lock under its function',
+    file: 'apps/sdk/src/shutdown/client-shutdown.ts',
+    find: 'if (!this.#isInUse()) return core.close();',
+    replace: 'if (!this.#keepsHolds || !this.#isInUse()) return core.close();',
+    tests: PROGRAMS,
+    undoes: KEEPS,
+  },
+  {
+    id: 'timeout-frees-running-locks',
+    breaks: "a shutdown's timeout frees a lock under its function",
+    file: 'apps/sdk/src/shutdown/client-shutdown.ts',
+    find: 'if (isNeeded()) return void this.#closeLater(isNeeded);',
+    replace: '',
+    tests: PROGRAMS,
+    undoes: KEEPS,
+  },
+  {
+    id: 'run-resolves-after-a-loss',
+    breaks: 'a function that stopped at its signal counts as a success',
+    file: 'apps/sdk/src/locks/lock-handle.ts',
+    find: 'throw afterRun(loss, { result });',
+    replace: 'return result;',
+    tests: PROGRAMS,
+    undoes: REJECTS,
+  },
+  {
+    id: 'run-ignores-a-refused-release',
+    breaks: 'work under a lock that was taken away unnoticed counts as a success',
+    file: 'apps/sdk/src/locks/queue-client.ts',
+    find: 'entry.releaseFailed(error);',
+    replace: '',
+    tests: ['apps/sdk/src/locks/interrupted-run.test.ts'],
+    undoes: REJECTS,
+  },
+];
