@@ -4,7 +4,6 @@ import { Scope, SetMetadata, StreamableFile } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { eventually } from '../../../../../test/support/eventually.js';
 import { Latchkey, LockHeldError, SessionLostError } from '../../index.js';
 import { CurrentLock, currentLock, LatchkeyModule, LeaderOnly, Locked, type HeldLock } from '../index.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
