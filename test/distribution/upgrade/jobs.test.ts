@@ -10,6 +10,7 @@ import { runCli } from '../../support/cli.js';
 import { callCli } from '../../support/in-process-cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { importReleased, importReleasedSdk, RELEASE } from './released-build.js';
+import { endAbruptly } from '../../../apps/sdk/src/test-support/end-abruptly.js';
 
 const ADMIN_TOKEN = 'a1'.repeat(32);
 const EVERY_SECOND = '* * * * * *';
@@ -140,7 +141,8 @@ it('shows a run that this build gave up after 20 interruptions, and does not rep
   await makeDue(old, 'looping');
   const hang = vi.fn(() => new Promise(() => undefined));
   for (let count = 1; count <= 20; count += 1) {
-    await using stopped = await connect(options);
+    const stopped = await connect(options);
+    await using _ = { [Symbol.asyncDispose]: () => endAbruptly(stopped) };
     await stopped.cron('looping', '@yearly', hang, settings);
     await expect.poll(() => hang).toHaveBeenCalledTimes(count);
   }

@@ -3,6 +3,7 @@ import { STALLED_LABEL } from '@latchkey/contracts';
 import { connect, type CronContext } from '@latchkey/sdk';
 import { run, runCli } from '../../support/cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
+import { endAbruptly } from '../../../apps/sdk/src/test-support/end-abruptly.js';
 
 let cluster: ServerCluster;
 beforeAll(async () => {
@@ -16,7 +17,7 @@ const shown = (line: string) => async () => (await cli(line)).stdout.replaceAll(
 
 async function client(clientName: string) {
   const latchkey = await connect({ endpoints: cluster.endpoints, clientName, sessionTtlMs: 120_000 });
-  onTestFinished(() => latchkey.close());
+  onTestFinished(() => endAbruptly(latchkey));
   return latchkey;
 }
 
@@ -61,7 +62,7 @@ it('tells running, crashed, failed, missed and unrecorded runs apart', async () 
   await expect
     .poll(shown('jobs slow'))
     .toMatch(/\nslow OVERDUE [* ]+UTC 1 \S+Z \S+Z running - a@\S+\nwarning: slow is still running .*\n$/);
-  await a.close();
+  await endAbruptly(a);
   expect(await shown('jobs slow')()).toMatch(/UTC 0 - \S+ crashed.*scheduled by no replica/s);
   await expect.poll(shown('jobs slow2')).toMatch(/failed .* b@.*slow2: Error: no paper/s);
   await b.kv.put('cron/foreign', 'text');
@@ -101,7 +102,7 @@ it('lists only what a narrow token may read', async () => {
     await (await a.partitions(name, { count: 1 }).join(() => undefined)).leave();
     await (await a.cron(name, '@yearly', () => undefined)).stop();
   }
-  await a.close();
+  await endAbruptly(a);
   for (const line of ['role create team', 'role grant team job mine', 'role grant team partitions mine'])
     await cli(line);
   const { token } = JSON.parse((await cli('token create team --role team --json')).stdout);

@@ -6,6 +6,7 @@ import type { CronContext } from '../index.js';
 import { whenAborted } from '../waiting/races.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';
 import { parseSchedule } from './schedule.js';
+import { endAbruptly } from '../test-support/end-abruptly.js';
 
 let cluster: TestCluster;
 let starts: string[];
@@ -116,25 +117,25 @@ describe('catchUp', () => {
     { change: 'a deploy and its rollback', schedules: ['0 * * * *', '15 * * * *', '0 * * * *'] },
     { change: 'a change that keeps the fire time', schedules: ['0 * * * *', '0 1,5 * * *'] },
   ])('runs a fire time that was missed during $change', async ({ schedules }) => {
-    for (const schedule of schedules.slice(0, -1)) await (await start(true, undefined, schedule)).client.close();
+    for (const schedule of schedules.slice(0, -1)) await endAbruptly((await start(true, undefined, schedule)).client);
     await goTo('01:10');
     await start(true, undefined, schedules.at(-1));
     expect(starts).toEqual(['01:00']);
   });
 
   it('adds no run after a rollback, if the job has run under the other schedule', async () => {
-    await (await start(true, undefined, '0 2 * * *')).client.close();
+    await endAbruptly((await start(true, undefined, '0 2 * * *')).client);
     const { client } = await start(true, undefined, '0 1 * * *');
     await goTo('02:10');
-    await client.close();
+    await endAbruptly(client);
     await start(true, undefined, '0 2 * * *');
     expect(starts).toEqual(['01:00']);
   });
 
   it('runs only the latest missed fire time, and none for a new job or schedule', async () => {
-    await (await start(true)).client.close();
+    await endAbruptly((await start(true)).client);
     await goTo('03:30');
-    for (const { client } of [await start(true), await start(true)]) await client.close();
+    for (const { client } of [await start(true), await start(true)]) await endAbruptly(client);
     await start(true, undefined, '15 * * * *');
     expect(starts).toEqual(['03:00']);
   });

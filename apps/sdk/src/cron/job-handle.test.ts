@@ -3,6 +3,7 @@ import { CORES } from '../client-internals.js';
 import type { RunJobOptions } from '../index.js';
 import { at, CronFleet } from '../test-support/cron-fleet.js';
 import { MAX_OWN_WATCHES } from './record-watches.js';
+import { endAbruptly } from '../test-support/end-abruptly.js';
 
 let fleet: CronFleet;
 beforeEach(async () => {
@@ -27,7 +28,7 @@ describe('the status of a job', () => {
     await night(1);
     await night(2, 'no paper');
     await night(3, 'no ink');
-    await client.close();
+    await endAbruptly(client);
     await fleet.add();
     await fleet.goTo('04T03:00');
     expect(await fleet.controls.status()).toMatchObject({
@@ -50,7 +51,7 @@ describe('the status of a job', () => {
     await night(1);
     await fleet.goTo(deployed);
     await fleet.add({ timeZone }, schedule);
-    await client.close();
+    await endAbruptly(client);
     await fleet.goTo('02T04:00');
     expect(await fleet.shown()).toBe(shown);
     await run();
@@ -77,7 +78,7 @@ describe('the status of a job', () => {
     const { client } = await fleet.add();
     await (await fleet.add({}, '0 0 1 6 *')).client.close();
     await fleet.pass();
-    await client.close();
+    await endAbruptly(client);
     await fleet.goTo('03T09:00');
     expect(await fleet.history()).toEqual(['01T03:00 to 03T03:00 missed']);
   });
@@ -133,7 +134,7 @@ describe('a requested run', () => {
   it('is refused for a fire time that a replica is resuming', async () => {
     await Promise.all([fleet.add(), fleet.add()]);
     await fleet.goTo('01T03:00');
-    await fleet.last.client.close();
+    await endAbruptly(fleet.last.client);
     await fleet.pass();
     await Promise.all([expect(fleet.controls.run()).rejects.toThrow('is resuming'), fleet.pass()]);
   });
@@ -143,7 +144,7 @@ describe('a requested run', () => {
     await fleet.goTo('01T03:00');
     const result = fleet.controls.run();
     await fleet.pass();
-    await fleet.last.client.close();
+    await endAbruptly(fleet.last.client);
     await fleet.pass();
     await fleet.finish();
     expect(fleet.calls).toHaveLength(2);
@@ -178,7 +179,7 @@ describe('a requested run', () => {
     const result = fleet.controls.run();
     await fleet.pass();
     await expect(fleet.controls.run()).rejects.toMatchObject({ code: 'CONFLICT' });
-    await fleet.last.client.close();
+    await endAbruptly(fleet.last.client);
     await fleet.pass();
     await fleet.finish('no paper');
     expect([await result, fleet.calls.length]).toMatchObject([{ outcome: 'failed', error: 'Error: no paper' }, 2]);
@@ -227,7 +228,7 @@ describe('a requested run', () => {
 it.each([true, false])('a pause survives a deploy, and writes nothing (catchUp: %s)', async (catchUp) => {
   const { client } = await fleet.add({ catchUp });
   expect(await fleet.controls.pause({ author: 'on-call' })).toEqual({ changed: true, isObeyed: true, warnings: [] });
-  await client.close();
+  await endAbruptly(client);
   await fleet.add({ catchUp });
   const revision = async () => (await fleet.operator.kv.range({ prefix: 'cron/' })).revision;
   const before = await revision();

@@ -4,6 +4,7 @@ import { CORES } from '../client-internals.js';
 import type { CronContext, CronOptions, Latchkey } from '../index.js';
 import type { CronOnceOptions } from '../nest/cron/cron-once.decorator.js';
 import { at, CronFleet } from '../test-support/cron-fleet.js';
+import { endAbruptly } from '../test-support/end-abruptly.js';
 
 const options = { catchUp: true, logger: { warn() {}, error() {} } };
 let fleet: CronFleet;
@@ -60,7 +61,7 @@ it('a run that throws just before stop() has failed', async () => {
 it('a single run that is postponed does not go on at once', async () => {
   const { client } = await fleet.add(options, '2030-01-01T03:00:00Z');
   await fleet.goTo('01T03:00');
-  await client.close();
+  await endAbruptly(client);
   await fleet.add(options, '2030-01-02T03:00:00Z');
   expect(fleet.starts).toEqual(['01T03:00']);
 });
@@ -136,7 +137,7 @@ it.each([
   await second.cron('billing', '0 9 * * *', work, options);
   await first.cron('billing', '0 3 * * *', () => new Promise(() => undefined), options);
   await fleet.goTo('01T03:00');
-  await first.close();
+  await endAbruptly(first);
   await fleet.pass();
   expect(work).toHaveBeenCalledTimes(callCount);
 });

@@ -1,6 +1,7 @@
 // Sequences in which the simulator has found a fault or killed a mutant.
 import { beforeEach, expect, it, vi } from 'vitest';
 import { at, CronFleet } from '../test-support/cron-fleet.js';
+import { endAbruptly } from '../test-support/end-abruptly.js';
 
 let fleet: CronFleet;
 beforeEach(async () => {
@@ -138,7 +139,7 @@ it('a replica restores its schedule after a canary, also during a requested run'
   await request();
   await (await fleet.add({}, '0 0 1 6 *')).job.stop();
   await fleet.pass();
-  await client.close();
+  await endAbruptly(client);
   await fleet.goTo('01T09:00');
   expect(await fleet.history()).toContain('01T03:00 to 01T03:00 missed');
 });

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { nextRunMs } from '@latchkey/job-status';
 import { at, CronFleet } from '../test-support/cron-fleet.js';
+import { endAbruptly } from '../test-support/end-abruptly.js';
 
 let fleet: CronFleet;
 beforeEach(async () => {
@@ -24,7 +25,7 @@ describe.each([false, true, 'all'] as const)('retry (catchUp: %s)', (catchUp) =>
     ] as const) {
       await fleet.add({ catchUp, retry });
       await fleet.finish('no bank');
-      await fleet.last.client.close();
+      await endAbruptly(fleet.last.client);
       await fleet.pass(delayMs - 2_000);
       expect(await fleet.controls.status()).toMatchObject({ needsAttention: false, retrying: { attempt } });
       expect(fleet.calls).toHaveLength(attempt - 1);
@@ -112,7 +113,7 @@ it('retries a run that a new schedule has resumed, although that has a fire time
   await fleet.goTo('01T03:00');
   await fleet.last.save(59);
   await fleet.goTo('01T03:20');
-  await client.close();
+  await endAbruptly(client);
   await fleet.add({ catchUp: true, retry }, '10 3 * * *');
   await fleet.pass();
   await fleet.finish('no bank');

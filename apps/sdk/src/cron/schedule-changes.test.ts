@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { CronFleet } from '../test-support/cron-fleet.js';
+import { endAbruptly } from '../test-support/end-abruptly.js';
 
 const [OLD, NEW] = ['0 3 * * *', '0 1 * * *'];
 
@@ -10,7 +11,7 @@ it.each([[[NEW]], [[NEW, OLD, NEW]]])('shows the night that the deploys of %j at
   await fleet.finish();
   await fleet.goTo('02T02:00');
   for (const schedule of schedules) {
-    await replica.client.close();
+    await endAbruptly(replica.client);
     replica = await fleet.add({}, schedule);
     await fleet.pass(60_000);
   }
@@ -24,7 +25,7 @@ it('drops no night of a job that is rolled back before its first run', async () 
   let replica = await fleet.add({ catchUp: 'all' }, NEW);
   for (const schedule of [OLD, NEW]) {
     await fleet.pass(60_000);
-    await replica.client.close();
+    await endAbruptly(replica.client);
     replica = await fleet.add({ catchUp: 'all' }, schedule);
   }
   await fleet.goTo('01T04:00');

@@ -4,6 +4,7 @@ import { CORES } from '../client-internals.js';
 import type { Latchkey, PartitionGroup, PartitionHandler, PartitionOptions } from '../index.js';
 import { statusOf } from '../test-support/group-status.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';
+import { endAbruptly } from '../test-support/end-abruptly.js';
 
 type Replica = { readonly client: Latchkey; readonly group: PartitionGroup };
 
@@ -28,7 +29,7 @@ async function join(options: PartitionOptions, handler: PartitionHandler = () =>
 const status = async () => (await statusOf(operator)).partitions;
 
 const DEATHS = {
-  'lets its session expire': ({ client }: Replica) => cluster.expireSession(client).then(() => client.close()),
+  'lets its session expire': ({ client }: Replica) => cluster.expireSession(client).then(() => endAbruptly(client)),
   'closes its client': ({ client }: Replica) => client.close(),
   'leaves after an uncaught error': async ({ client, group }: Replica) => {
     process.emit('uncaughtExceptionMonitor', new Error('bad row'));

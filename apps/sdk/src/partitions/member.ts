@@ -33,6 +33,8 @@ const SUCCESSOR_WAIT_MS = 500;
  * The delay before a member reports trouble. Failures often come for many partitions at once, and then share one write.
  */
 const REPORT_DELAY_MS = 250;
+/** A client that closes sooner counts as a death, as it may have closed because of a partition. */
+const CLOSED_HAND_OVER_MS = 1_000;
 const MAX_REPORTED_ERRORS = 20;
 /** A member that leaves this soon after an uncaught error has crashed, although it shuts down in good order. */
 const CRASH_SHUTDOWN_MS = 30_000;
@@ -192,7 +194,8 @@ export class Member {
     // A waiting acquire would queue again under the next session.
     for (const runner of this.runners.values()) runner.stop(signal.reason);
     // A closed client keeps its session while one of its functions runs. Its other partitions must move meanwhile.
-    if (!core.closing.aborted || !lease.isLive || core.session !== lease || this.#left !== null) return;
+    if (!core.closing.aborted || !(await core.sleeps.sleep(CLOSED_HAND_OVER_MS))) return;
+    if (!lease.isLive || this.#left !== null) return;
     this.#isHandingOver = true;
     await this.#publish(lease, new AbortController().signal, undefined).catch(() => undefined);
   }
