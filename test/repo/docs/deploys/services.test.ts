@@ -67,9 +67,9 @@ it('has one main.ts for Nest, in every page and example', () => {
 
 it("leaves each server's shutdown time to end within the usual grace period", () => {
   const [graceMs, closeMs] = [30_000, 2_000];
-  const waits = CODE.flatMap(({ text }) => [
-    ...text.matchAll(/closeAllConnections\(\), ([\d_]+)/g),
-  ]).map(([, digits = '']) => Number(digits.replaceAll('_', '')));
+  const waits = CODE.flatMap(({ text }) => [...text.matchAll(/closeAllConnections\(\), ([\d_]+)/g)]).map(
+    ([, digits = '']) => Number(digits.replaceAll('_', '')),
+  );
   expect(waits.length).toBeGreaterThan(1);
   expect(Math.max(...waits, REQUESTS_WAIT_MS) + DEFAULT_SHUTDOWN_TIMEOUT_MS + closeMs).toBeLessThan(graceMs);
 });

@@ -41,7 +41,7 @@ it.each([
     class Pool {
       onModuleDestroy = () => events.push('destroyed');
     }
-    const app = await startReplica({ providers: [Pool] }, { waitForClientWork });
+    const app = await startReplica({ providers: [Pool] }, waitForClientWork === false ? { waitForClientWork } : {});
     const finish = new AbortController();
     const running = CALLS[call](app.get(Latchkey), () =>
       whenAborted(finish.signal).then(() => void events.push('returned')),
@@ -50,7 +50,11 @@ it.each([
     const closed = app.close();
     await cluster.advanceTime(5_000);
     finish.abort();
-    await Promise.all([waitForClientWork === false ? running.catch(String) : running, closed, cluster.advanceTime(1_000)]);
+    await Promise.all([
+      waitForClientWork === false ? running.catch(String) : running,
+      closed,
+      cluster.advanceTime(1_000),
+    ]);
     expect(events[0]).toBe(first);
   },
 );

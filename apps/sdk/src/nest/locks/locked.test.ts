@@ -222,12 +222,17 @@ describe('shutdown', () => {
     expect(logged.join()).toContain('aborting Orders.update');
   });
 
-  it.each([true, false])('does not wait for the method that asks for it (waitForClientWork: %s)', async (waitForClientWork) => {
-    const app = await startReplica({ providers: [Orders] }, { waitForClientWork, shutdownTimeoutMs: 3_600_000 });
-    const lock = (await cluster.connect()).lock('orders/1');
-    let other: unknown;
-    await Promise.allSettled([app.get(Orders).update(1, async () => (other = await app.close().then(() => lock.tryAcquire())))]);
-    expect(other).toBeNull();
-    await lock.acquire();
-  });
+  it.each([true, false])(
+    'does not wait for the method that asks for it (waitForClientWork: %s)',
+    async (waitForClientWork) => {
+      const app = await startReplica({ providers: [Orders] }, { waitForClientWork, shutdownTimeoutMs: 3_600_000 });
+      const lock = (await cluster.connect()).lock('orders/1');
+      let other: unknown;
+      await Promise.allSettled([
+        app.get(Orders).update(1, async () => (other = await app.close().then(() => lock.tryAcquire()))),
+      ]);
+      expect(other).toBeNull();
+      await lock.acquire();
+    },
+  );
 });
