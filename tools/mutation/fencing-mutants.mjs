@@ -75,8 +75,8 @@ export const FENCING_MUTANTS = [
     id: 'fence-commits-after-error',
     breaks: 'a callback that throws keeps its writes',
     file: `${FENCING}/fenced-transaction.ts`,
-    find: 'await transaction.rollback();',
-    replace: 'await transaction.commit();',
+    find: 'connection.destroy(transaction.id) : transaction.rollback()',
+    replace: 'connection.destroy(transaction.id) : transaction.commit()',
     tests: only('concurrent calls'),
   },
   {

@@ -6,7 +6,7 @@ export { Latchkey } from './latchkey.js';
 export type { InstanceInfo, ListedInstance } from '@latchkey/contracts';
 export type { ClientEvents } from './client-events.js';
 
-export type { AcquireOptions, LockContext, SemaphoreAcquireOptions } from './locks/lock-handle.js';
+export type { AcquireOptions, FencedContext, LockContext, SemaphoreAcquireOptions } from './locks/lock-handle.js';
 export type { LockOptions, ReadWriteLock, SemaphoreOptions } from './locks/lock-kinds.js';
 export type { LockHold } from '@latchkey/contracts';
 export type { Blocker } from '@latchkey/contracts';
@@ -104,6 +104,7 @@ export type { FencedClient } from './fencing/connections.js';
 export type { Fence } from './fencing/fence-guard.js';
 export { FENCE_TABLE_SQL, StaleFencingTokenError, fencedWrite, guardFence } from './fencing/fence-guard.js';
 export { fenceSql, isStaleFencingToken } from './fencing/fence-sql.js';
+export type { FencedTransaction } from './fencing/lock-fence.js';
 export type { SqlRunner } from './fencing/sql-runner.js';
 
 export type { LatchkeyErrorCode } from './errors/latchkey-error.js';

@@ -16,9 +16,11 @@ import {
 } from './cron/cron-job.js';
 import { JobHandle } from './cron/job-handle.js';
 import { ElectionHandle } from './elections/election-handle.js';
+import type { FencedClient } from './fencing/connections.js';
+import type { SqlRunner } from './fencing/sql-runner.js';
 import { KvClient } from './kv/kv-client.js';
 import { Lease } from './leases/lease.js';
-import type { LockHandle, SemaphoreAcquireOptions } from './locks/lock-handle.js';
+import type { AcquireOptions, LockHandle, SemaphoreAcquireOptions } from './locks/lock-handle.js';
 import {
   exclusiveLock,
   multiLock,
@@ -76,12 +78,18 @@ export class Latchkey implements AsyncDisposable {
   }
 
   /** An exclusive lock. */
-  lock(name: string, options: LockOptions = {}): LockHandle {
+  lock<Sql extends SqlRunner = SqlRunner>(
+    name: string,
+    options: LockOptions<Sql> = {},
+  ): LockHandle<AcquireOptions, FencedClient<Sql>> {
     return exclusiveLock(this.core, name, options);
   }
 
   /** Any number of readers or one writer, in order of arrival. `lock(name)` counts as a writer. */
-  rwLock(name: string, options: LockOptions = {}): ReadWriteLock {
+  rwLock<Sql extends SqlRunner = SqlRunner>(
+    name: string,
+    options: LockOptions<Sql> = {},
+  ): ReadWriteLock<FencedClient<Sql>> {
     return readWriteLock(this.core, name, options);
   }
 
@@ -91,7 +99,10 @@ export class Latchkey implements AsyncDisposable {
   }
 
   /** Up to 256 exclusive locks, granted together under one fencing token. `name`, `inspect` and `history` refer to the first. */
-  lockAll(names: readonly string[], options: LockOptions = {}): LockHandle {
+  lockAll<Sql extends SqlRunner = SqlRunner>(
+    names: readonly string[],
+    options: LockOptions<Sql> = {},
+  ): LockHandle<AcquireOptions, FencedClient<Sql>> {
     return multiLock(this.core, names, options);
   }
 
@@ -99,7 +110,10 @@ export class Latchkey implements AsyncDisposable {
    * An exclusive lock, or up to 256 together, whose hold lasts for `ttlMs` whatever happens to this client. It shares its queue
    * and its fencing tokens with `lock(name)`, which is the usual choice.
    */
-  timedLock(names: string | readonly string[], options: TimedLockOptions): TimedLockHandle {
+  timedLock<Sql extends SqlRunner = SqlRunner>(
+    names: string | readonly string[],
+    options: TimedLockOptions<Sql>,
+  ): TimedLockHandle<FencedClient<Sql>> {
     return new TimedLockHandle(this.core, names, options);
   }
 

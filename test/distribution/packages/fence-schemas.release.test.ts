@@ -65,7 +65,8 @@ async function apply(
 describe.each(AGES)('with the %s versions', { timeout: INSTALL_TIMEOUT_MS }, (age) => {
   // Prisma 7 pushes with a native engine, which is not in the registry.
   const schemas = Object.entries(SCHEMAS).filter(([library]) => library !== 'Prisma' || age === 'older');
-  const record = fenceSql({ resource: 'a', token: TOKEN });
+  const check = (token: number): string => `BEGIN; ${fenceSql({ resource: 'a', token })}; COMMIT`;
+  const record = check(TOKEN);
 
   it.each(schemas)('the schema for %s creates the table, or keeps its tokens', async (library, schema) => {
     await using project = await PackageProject.create({ dependencies: LIBRARY_VERSIONS[age] });
@@ -74,7 +75,7 @@ describe.each(AGES)('with the %s versions', { timeout: INSTALL_TIMEOUT_MS }, (ag
       if (hasTable) await queryOnce(url, `${FENCE_TABLE_SQL}; ${record}`);
       await apply(project, age, [library, schema], url);
       if (!hasTable) await queryOnce(url, record);
-      await expect(queryOnce(url, fenceSql({ resource: 'a', token: TOKEN - 1 }))).rejects.toThrow('is older');
+      await expect(queryOnce(url, check(TOKEN - 1))).rejects.toThrow('is older');
       await queryOnce(
         url,
         `INSERT INTO orders (id) VALUES (42); UPDATE orders SET fence = ${TOKEN} WHERE fence <= ${TOKEN}`,

@@ -3,7 +3,7 @@ export const APPLICATION = {
   'src/orders.ts': `
 import { Latchkey } from '@latchkey/sdk';
 import { currentLock, Locked } from '@latchkey/sdk/nest';
-import { Transactional as ClsTransactional } from '@nestjs-cls/transactional';
+import { Transactional as ClsTransactional, TransactionHost } from '@nestjs-cls/transactional';
 import { Inject, Injectable } from '@nestjs/common';
 import { DataSource } from 'typeorm';
 import { Transactional } from 'typeorm-transactional';
@@ -20,18 +20,16 @@ export class Orders {
     return held.find(({ holders }) => holders[0]?.fencingToken === currentLock().fencingToken)?.name;
   }
 
-  @Locked('counter')
-  @Transactional()
-  async increment() {
+  private async add() {
     const [{ total }] = await this.database.query('SELECT total FROM counter');
     await this.database.query('UPDATE counter SET total = $1', [total + 1]);
   }
 
-  @Transactional() @Locked('wrong') async reversed() {}
-  @Locked('wrong') async inTransaction() {}
-  @Locked('wrong') async inClsTransaction() {}
-  @Transactional() async callInTransaction() { await this.inTransaction(); }
-  @ClsTransactional() async callInClsTransaction() { await this.inClsTransaction(); }
+  @Locked('counter') @Transactional() async increment() { await this.add(); }
+  @Transactional() @Locked('counter') async reversed() { await this.add(); }
+  @Transactional() async callInTransaction() { await this.increment(); }
+  @Locked('counter') async inCls() { await TransactionHost.getInstance<any>().tx.query('UPDATE counter SET total = total + 1'); }
+  @ClsTransactional() async callInClsTransaction() { await this.inCls(); }
 }`,
 
   'src/fronts.ts': `

@@ -114,16 +114,14 @@ describe.each(Object.entries(BUILDS))('an application with its neighbours, built
   }, INSTALL_TIMEOUT_MS);
   const call = (path: string, body?: object) => replicas[0]?.call(path, body);
 
-  it('holds a lock until the commit, and warns of each order that does not', async () => {
+  it('holds a lock until the commit, whoever begins the transaction', async () => {
+    const methods = ['increment', 'reversed', 'callInTransaction', 'callInClsTransaction'];
     await Promise.all(
-      Array.from({ length: INCREMENTS }, async (_, index) => replicas[index % 2]?.call('call/increment')),
+      Array.from({ length: INCREMENTS }, async (_, index) =>
+        replicas[index % 2]?.call(`call/${methods[(index >> 1) % methods.length]}`),
+      ),
     );
     expect(await queryOnce(databaseUrl, 'SELECT total FROM counter')).toEqual([{ total: INCREMENTS }]);
-    for (const method of ['callInTransaction', 'callInClsTransaction'])
-      expect(await call(`call/${method}`)).toBe('200');
-    await expect
-      .poll(() => replicas[0]?.program.stdout.match(/Orders\.\w+(?= .*before the commit)/g))
-      .toEqual(['Orders.reversed', 'Orders.inTransaction', 'Orders.inClsTransaction']);
   });
 
   it('locks the order and not the user, and tells no caller who holds it', async () => {

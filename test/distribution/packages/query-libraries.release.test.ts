@@ -170,7 +170,7 @@ const woken = new Promise((resolve) => (wake = resolve));
 async function pause() {
   const successor = new successorPg.Client(process.env.DATABASE_URL);
   await successor.connect();
-  await successor.query(fenceSql({ resource: 'a', token: 2 }));
+  await successor.query('BEGIN; ' + fenceSql({ resource: 'a', token: 2 }) + '; COMMIT');
   await Promise.allSettled(Array.from({ length: 10 }, () => setState({ resource: 'a', token: 2 }, 'successor')));
   await successor.query("UPDATE orders SET state = 'successor'");
 }

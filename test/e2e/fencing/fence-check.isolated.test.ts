@@ -4,24 +4,21 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import type { Client } from 'pg';
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { FENCE_TABLE_SQL, fencedWrite, fenceSql, guardFence, isStaleFencingToken } from '@latchkey/sdk';
-import { StaleFencingTokenError, type Fence, type SqlRunner } from '@latchkey/sdk';
-import { warnOnce } from '../../../apps/sdk/src/options/option-warnings.js';
+import type { Fence, SqlRunner } from '@latchkey/sdk';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { waitFor } from '../../support/wait-for.js';
-import { fence, FenceDatabase, insert } from './fence-database.js';
-
-vi.mock('../../../apps/sdk/src/options/option-warnings.js', { spy: true });
+import { fence, FenceDatabase, insert, NOTE } from './fence-database.js';
 
 let database: FenceDatabase;
 beforeAll(async () => void (database = await FenceDatabase.create()));
-beforeEach(async () => {
-  vi.mocked(warnOnce).mockReset().mockReturnValue();
-  await database.clear();
-});
+beforeEach(() => database.clear());
+
+/** Several statements in one text are a transaction. */
+const alone = (each: Fence): string => `${fenceSql(each)}; SELECT`;
 
 const verdictOf = (check: Promise<unknown>): Promise<string> =>
   check.then(
@@ -86,7 +83,6 @@ describe('guardFence through an adapter', () => {
             (await verdicts(client, wrap, (token) => toRow(parse(token)))).join(' '),
             `${rowName} of ${valueName}`,
           ).toBe('passed passed passed stale passed stale stale passed stale');
-      expect(warnOnce).not.toHaveBeenCalled();
     },
   );
 
@@ -97,23 +93,44 @@ describe('guardFence through an adapter', () => {
   });
 });
 
-describe('guardFence outside a transaction', () => {
-  it('checks the token and warns, but not in one', async () => {
-    const [client, dataSource] = [await database.client(), await database.dataSource()];
-    await client.query('BEGIN');
-    await guardFence(client, fence(2));
-    await guardFence(client, fence(2));
-    await client.query('COMMIT');
+describe('outside a transaction', () => {
+  it('guardFence is refused, whatever hides the pool', async () => {
+    const [client, pool, dataSource] = [await database.client(), database.pool(), await database.dataSource()];
     await dataSource.transaction((outer) => outer.transaction((manager) => guardFence(manager, fence(2))));
-    expect(warnOnce).not.toHaveBeenCalled();
+    const wrapped: SqlRunner = { query: (text, values) => pool.query(text, values) };
+    for (const sql of [client, pool, dataSource, dataSource.manager, dataSource.getRepository(NOTE), wrapped])
+      await expect(guardFence(sql, fence(2))).rejects.toThrow('outside a transaction');
+  });
 
-    const sequelize: SqlRunner = { query: async (text, values) => [(await client.query(text, values)).rows, 1] };
-    for (const sql of [client, database.pool(), dataSource, dataSource.manager, sequelize]) {
-      vi.mocked(warnOnce).mockClear();
-      await guardFence(sql, fence(2));
-      expect(warnOnce).toHaveBeenCalledExactlyOnceWith('LATCHKEY_FENCE_OUTSIDE_TRANSACTION', expect.any(String));
-      await expect(guardFence(sql, fence(1))).rejects.toThrow(StaleFencingTokenError);
+  it.each(['simple', 'extended'])('fenceSql is refused in the %s protocol, but not in one', async (queryMode) => {
+    const [client, statement] = [await database.client(), { text: fenceSql(fence(2)), queryMode }];
+    await expect(client.query(statement)).rejects.toMatchObject({ code: '25P01' });
+    expect(await queryOnce(database.url, 'TABLE latchkey_fence')).toEqual([]);
+    for (const each of ['BEGIN', statement, 'SAVEPOINT own', statement, 'COMMIT']) await client.query(each);
+    expect(await queryOnce(database.url, 'SELECT token FROM latchkey_fence')).toEqual([{ token: '2' }]);
+  });
+});
+
+describe('the wait for the row', () => {
+  const CHECKS = Object.entries<(sql: SqlRunner) => Promise<unknown>>({
+    fenceSql: (sql) => sql.query(fenceSql(fence(2))),
+    guardFence: (sql) => guardFence(sql, fence(2)),
+    adapter: (sql) => guardFence({ query: (text, values) => sql.query(text, values) }, fence(2)),
+    fencedWrite: (sql) => fencedWrite(sql, fence(2), (same) => same.query('SELECT 1')),
+  });
+
+  it.each(CHECKS)("of %s is 10 s or the session's lock_timeout, which it leaves as it is", async (_, check) => {
+    const client = await database.client();
+    await client.query(`BEGIN; CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql
+      AS 'BEGIN INSERT INTO notes VALUES (current_setting(''lock_timeout'')); RETURN NEW; END';
+      CREATE TRIGGER note BEFORE INSERT ON latchkey_fence FOR EACH ROW EXECUTE FUNCTION note()`);
+    for (const own of ['0', '2min']) {
+      await client.query(`SET LOCAL lock_timeout = '${own}'`);
+      await check(client);
+      expect((await client.query('SHOW lock_timeout')).rows).toEqual([{ lock_timeout: own }]);
     }
+    expect((await client.query('TABLE notes')).rows).toEqual([{ text: '10s' }, { text: '2min' }]);
+    await client.query('ROLLBACK');
   });
 });
 
@@ -131,7 +148,9 @@ describe('fenceSql', () => {
         expect(fenceSql({ resource, token: 1 })).not.toMatch(/[?$:\\%@{]/);
         let highest = 0;
         for (const [check, token] of steps) {
+          await client.query('BEGIN');
           expect(await verdictOf(check(client, { resource, token }))).toBe(token < highest ? 'stale' : 'passed');
+          await client.query('COMMIT');
           highest = Math.max(highest, token);
         }
         const { rows } = await client.query('SELECT * FROM latchkey_fence');
@@ -143,7 +162,7 @@ describe('fenceSql', () => {
 
   it('commits nothing after a swallowed refusal', async () => {
     const client = await database.client();
-    await client.query(fenceSql(fence(10)));
+    await client.query(alone(fence(10)));
     await client.query('BEGIN');
     await insert(client, 'before');
     await expect(client.query(fenceSql(fence(5)))).rejects.toThrow('orders/42: token 5 is older than one already seen');
@@ -173,11 +192,11 @@ describe('fenceSql', () => {
 
   it('uses the table on the search path, and says if there is none', async () => {
     const client = await database.client();
-    await client.query(fenceSql(fence(10)));
+    await client.query(alone(fence(10)));
     await client.query('CREATE SCHEMA tenant; SET search_path = tenant');
-    expect(await verdictOf(client.query(fenceSql(fence(5))))).toContain('Create it with FENCE_TABLE_SQL');
+    expect(await verdictOf(client.query(alone(fence(5))))).toContain('Create it with FENCE_TABLE_SQL');
     await client.query(FENCE_TABLE_SQL);
-    expect(await verdictOf(client.query(fenceSql(fence(5))))).toBe('passed');
+    expect(await verdictOf(client.query(alone(fence(5))))).toBe('passed');
   });
 
   it('is not blamed for an error that quotes it, its message or its code', async () => {
@@ -193,7 +212,6 @@ describe('fenceSql', () => {
       verdictOf(pool.query(`${fenceSql(fence(token))}; INSERT INTO notes VALUES ('${token}')`));
     expect(await Promise.all([write(5), write(10), write(9)])).toEqual(['stale', 'passed', 'stale']);
     expect(await database.notes()).toEqual(['10', 'ten']);
-    expect(warnOnce).not.toHaveBeenCalled();
   });
 });
 

@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 beforeEach(() => database.clear());
 
-const overtake = (): Promise<unknown> => queryOnce(database.url, fenceSql(fence(2)));
+const overtake = (): Promise<unknown> => queryOnce(database.url, `BEGIN; ${fenceSql(fence(2))}; COMMIT`);
 
 describe('a fenced write that reports success was fenced', () => {
   it.each(SOURCES)('for generated callbacks on a %s', async (source) => {

@@ -58,21 +58,9 @@ describe.each(Object.entries({ ...POOLS, ...CONNECTIONS }))('fencedWrite on %s',
     expect(await database.notes()).toEqual([]);
   });
 
-  it('warns if the callback commits', async () => {
+  it('keeps what the callback has committed', async () => {
     await fencedWrite(await source(1), fence(1), (client) => insert(client, 'kept').then(() => client.query('COMMIT')));
     expect(await database.notes()).toEqual(['kept']);
-    expect(warnings()).toEqual(['LATCHKEY_FENCE_OUTSIDE_TRANSACTION']);
-  });
-
-  it('warns if the callback commits and then throws, but not if it only throws', async () => {
-    const sql = await source(1);
-    const write = (text: string): Promise<unknown> =>
-      fencedWrite(sql, fence(1), (client) => insert(client, text).then(() => client.query(text).then(fail)));
-    await expect(write('SELECT 1')).rejects.toThrow('planned');
-    expect(warnings()).toEqual([]);
-    await expect(write('COMMIT')).rejects.toThrow('planned');
-    expect(await database.notes()).toEqual(['COMMIT']);
-    expect(warnings()).toEqual(['LATCHKEY_FENCE_OUTSIDE_TRANSACTION']);
   });
 
   it('runs checks and calls for its resource inside its own transaction', async () => {

@@ -2,7 +2,8 @@
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import type { SqlRunner } from './sql-runner.js';
 import { TransactionEnd } from './transaction-end.js';
-import { transactionStatus } from './transaction-state.js';
+import { terminateTransaction, transactionStatus } from './transaction-state.js';
+import { inBackground } from '../waiting/background.js';
 
 /** What `fencedWrite` passes to its callback: a client for a `pg` pool, an `EntityManager` for a TypeORM `DataSource` or `Repository`, and otherwise its first argument. */
 export type FencedClient<Sql> = Sql extends {
@@ -37,10 +38,15 @@ export type Connection = {
 
 type Pooled = Connection & { release(isBroken: boolean): unknown };
 
+export type Lent = Pooled & {
+  /** Closes and releases the connection, and ends the transaction with that id even if a statement runs. */
+  destroy(transactionId: string | null): Promise<void>;
+};
+
 export type Pool = {
   /** The same for all objects that stand for one pool. */
   readonly identity: object;
-  take(): Promise<Pooled>;
+  take(): Promise<Lent>;
 };
 
 type PgClient = SqlRunner & {
@@ -58,7 +64,7 @@ type QueryRunner = SqlRunner & {
   rollbackTransaction(): Promise<void>;
   release(): Promise<void>;
 };
-type DataSource = { createQueryRunner(): QueryRunner };
+type DataSource = SqlRunner & { createQueryRunner(): QueryRunner };
 /** TypeORM 1 renamed `connection` to `dataSource`. */
 type EntityManager = SqlRunner & {
   readonly queryRunner?: QueryRunner;
@@ -74,6 +80,13 @@ export function connectionSource(sql: SqlRunner): Pool | Connection {
   const { queryRunner } = manager;
   if (queryRunner === undefined) return typeOrmPool(manager.dataSource ?? manager.connection);
   return typeOrmConnection(queryRunner, sql === queryRunner ? sql : manager);
+}
+
+/** Whether it is a `pg` pool, a TypeORM `DataSource`, or something else of these libraries that can begin a transaction. */
+export function isDatabase(value: unknown): value is SqlRunner {
+  if (!hasMethod(value, 'query')) return false;
+  const source = connectionSource(value as SqlRunner);
+  return 'take' in source || !source.isOwnObject;
 }
 
 const hasMethod = (value: unknown, name: string): boolean => typeof Object(value)[name] === 'function';
@@ -92,13 +105,13 @@ function pgPool(pool: PgPool): Pool {
         client.off('error', ignore);
         client.release(isBroken);
       };
-      return watched({ ...plainConnection(client, () => false), release }, () => client);
+      return watched({ ...plainConnection(client, () => false), release }, () => client, pool);
     },
   };
 }
 
 /** Watches the `pg` client under `connection`, from BEGIN until the release. */
-function watched(connection: Pooled, pgClient: () => unknown): Pooled {
+function watched(connection: Pooled, pgClient: () => unknown, pool: SqlRunner): Lent {
   const end = new TransactionEnd();
   return {
     ...connection,
@@ -111,6 +124,16 @@ function watched(connection: Pooled, pgClient: () => unknown): Pooled {
     release(isBroken) {
       end.stop();
       return connection.release(isBroken);
+    },
+    async destroy(transactionId) {
+      end.stop();
+      // TypeORM cannot release a connection as broken, but its pool drops one that has ended.
+      const closed = Promise.allSettled([Object(await pgClient()).end?.()]);
+      await connection.release(true);
+      // After the close, or the pool would emit Postgres's farewell as an error.
+      // Not awaited, because the pool may have no free connection. If it fails, the statement keeps the row until it ends.
+      if (transactionId !== null)
+        inBackground(() => closed.then(() => terminateTransaction(pool, transactionId))).catch(() => undefined);
     },
   };
 }
@@ -137,10 +160,10 @@ function plainConnection(
   };
 }
 
-const isPgClient = (sql: SqlRunner): boolean => 'getTransactionStatus' in sql || 'connectionParameters' in sql;
+export const isPgClient = (sql: SqlRunner): boolean => 'getTransactionStatus' in sql || 'connectionParameters' in sql;
 
 /** `pg` reports its status from 8.21 on. */
-async function hasTransaction(sql: SqlRunner & { getTransactionStatus?(): string | null }): Promise<boolean> {
+export async function hasTransaction(sql: SqlRunner & { getTransactionStatus?(): string | null }): Promise<boolean> {
   if (isPgClient(sql)) return (sql.getTransactionStatus?.() ?? (await transactionStatus(sql))) === 'T';
   // BEGIN on a hidden pool would leave a transaction open there, and no test tells a pool from one connection. Only a stub gets further.
   const status = await transactionStatus(sql).catch(() => null);
@@ -172,7 +195,7 @@ function typeOrmPool(dataSource: DataSource): Pool {
     take() {
       const runner = dataSource.createQueryRunner();
       const connection: Pooled = { ...typeOrmConnection(runner, runner.manager), release: () => runner.release() };
-      return Promise.resolve(watched(connection, () => runner.connect?.()));
+      return Promise.resolve(watched(connection, () => runner.connect?.(), dataSource));
     },
   };
 }

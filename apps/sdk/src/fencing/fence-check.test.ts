@@ -1,7 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { FakeClient, FakePostgres, FENCE } from '../test-support/fake-postgres.js';
-import { checkAgain, raiseFence, StaleFencingTokenError } from './fence-check.js';
+import { StaleFencingTokenError, type Fence } from './fence-check.js';
+import * as check from './fence-check.js';
 import type { SqlRunner } from './sql-runner.js';
+
+const raiseFence = (sql: SqlRunner, fence: Fence) => check.raiseFence({ sql, isOwnObject: true }, fence);
+const checkAgain = (sql: SqlRunner, fence: Fence) => check.checkAgain({ sql, isOwnObject: true }, fence);
 
 type Wrap = (rows: { token: string }[]) => unknown;
 
@@ -48,7 +52,7 @@ describe('the check of a fence', () => {
   it.each(['7', 7, 7n])('takes one statement if the token comes back as %o', async (token) => {
     const query = vi.fn<SqlRunner['query']>().mockResolvedValue([{ token }]);
     expect(await raiseFence({ query }, FENCE)).toBe(false);
-    expect(query.mock.calls).toEqual([[expect.stringContaining('VALUES ($1, $2)'), [FENCE.resource, 7]]]);
+    expect(query.mock.calls).toEqual([[expect.stringContaining('INSERT INTO latchkey_fence'), [FENCE.resource, 7]]]);
   });
 
   it('refuses after one statement, and names the fence', async () => {

@@ -1,6 +1,10 @@
 import { brandError } from '../errors/error-brand.js';
-import { LatchkeyError } from '../errors/latchkey-error.js';
-import { firstRow, nestedLists, type SqlRunner } from './sql-runner.js';
+import { LatchkeyError, LockHeldError } from '../errors/latchkey-error.js';
+import type { TokenHold } from '../locks/token-holds.js';
+import type { Connection } from './connections.js';
+import { hasSqlState } from './error-chain.js';
+import { mayLimitWait, rowWaitSql } from './row-wait.js';
+import { firstRow, nestedLists } from './sql-runner.js';
 
 /** Creates the table that remembers the newest token of each resource. Run it once, in the database that holds what the locks protect. */
 export const FENCE_TABLE_SQL =
@@ -13,6 +17,21 @@ ON CONFLICT (resource) DO UPDATE SET token = excluded.token WHERE fence.token <=
 
 /** Only something that executes the statement returns `executed`. A stand-in that knows just the token gets no further questions. */
 const RAISE_FENCE_SQL = `${raiseFenceSql('$1', '$2')}\nRETURNING token, 1 AS executed`;
+
+/** The same with a limit on its wait. It puts the session's `lock_timeout` back, unless it refuses the token. CASE fixes the order. */
+function limitedFenceSql(hold: TokenHold | undefined): string {
+  const token = `CASE WHEN set_config('latchkey.lock_timeout', current_setting('lock_timeout'), true) IS NULL THEN NULL
+WHEN set_config('lock_timeout', ${rowWaitSql(hold)}, true) IS NOT NULL THEN CAST($2 AS bigint) END`;
+  return `${raiseFenceSql('$1', token)}
+RETURNING token, 1 AS executed, set_config('lock_timeout', current_setting('latchkey.lock_timeout'), true) AS restored`;
+}
+
+/** The holds whose token was checked in a transaction of the application. The next holder's check waits for its commit. */
+export const CHECKED_HOLDS: WeakSet<TokenHold> = new WeakSet();
+
+const LOCK_NOT_AVAILABLE = '55P03';
+
+type Runner = Pick<Connection, 'sql' | 'isOwnObject'>;
 
 export type Fence = {
   /** What is protected, e.g. the lock's name. */
@@ -34,10 +53,19 @@ export class StaleFencingTokenError extends LatchkeyError {
 brandError(StaleFencingTokenError, 'StaleFencingTokenError');
 
 /** @returns whether the result came from a database, which can be asked about its transaction */
-export async function raiseFence(sql: SqlRunner, fence: Fence): Promise<boolean> {
+export async function raiseFence(runner: Runner, fence: Fence, hold?: TokenHold): Promise<boolean> {
+  const { sql } = runner;
   // JavaScript programs also pass the token as text or as a BigInt.
   const { resource, token }: { resource: string; token: unknown } = fence;
-  const result = await sql.query(RAISE_FENCE_SQL, [resource, token]);
+  const statement = (await mayLimitWait(runner)) ? limitedFenceSql(hold) : RAISE_FENCE_SQL;
+  let result: unknown;
+  try {
+    result = await sql.query(statement, [resource, token]);
+  } catch (cause) {
+    if (!hasSqlState(cause, LOCK_NOT_AVAILABLE)) throw cause;
+    const message = `${resource}: another transaction still has the fence's row, probably that of an earlier holder that hangs`;
+    throw new LockHeldError(message, { code: 'LOCK_WAIT_TIMEOUT', details: { name: resource }, cause });
+  }
   const { token: returned, executed }: Record<string, unknown> = Object(firstRow(result));
   // Drivers return a bigint as a string, a number or a BigInt.
   if (['string', 'number', 'bigint'].includes(typeof returned) && String(returned) === String(token))
@@ -63,9 +91,9 @@ export async function raiseFence(sql: SqlRunner, fence: Fence): Promise<boolean>
  * Checks a fence whose row may not have stayed locked. Stored tokens only rise, so one that passes now was the highest during every
  * write so far. A plain read would miss a later holder that has not committed yet.
  */
-export async function checkAgain(sql: SqlRunner, fence: Fence): Promise<void> {
+export async function checkAgain(runner: Runner, fence: Fence): Promise<void> {
   try {
-    await raiseFence(sql, fence);
+    await raiseFence(runner, fence);
   } catch (error) {
     if (!(error instanceof StaleFencingTokenError)) throw error;
     const message = `${error.message}. The callback of fencedWrite() ran on without its transaction, so its writes may be stored`;

@@ -1,17 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import {
-  catchWarnings,
-  FakeClient,
-  FakePool,
-  FakePostgres,
-  FENCE,
-  planned,
-  selected,
-} from '../test-support/fake-postgres.js';
+import { FakeClient, FakePool, FakePostgres, FENCE, planned, selected } from '../test-support/fake-postgres.js';
 import { fencedWrite, guardFence, StaleFencingTokenError } from './fence-guard.js';
 import type { SqlRunner } from './sql-runner.js';
 
-const warnings = catchWarnings();
 let database: FakePostgres;
 let pool: FakePool;
 let client: FakeClient;
@@ -29,7 +20,6 @@ describe("a pool's connection", () => {
     [['WRITE'], false],
     [['state?'], false],
     [['COMMIT'], false],
-    [['WRITE', 'state?'], false],
     [['WRITE', 'ROLLBACK'], true],
   ])('is released after a failure of %j, as broken: %s', async (statements, isBroken) => {
     for (const name of statements) database.script[name] = () => Promise.reject(new Error(name));
@@ -50,12 +40,9 @@ describe('a callback that ends the transaction', () => {
     await expect(fencedWrite(client, FENCE, (sql) => sql.query('ROLLBACK'))).rejects.toThrow('was rolled back');
   });
 
-  it('gets a warning and a second check after its commit', async () => {
+  it('gets a second check after its commit', async () => {
     await fencedWrite(client, FENCE, (sql) => sql.query('COMMIT'));
-    expect([database.commands, warnings()]).toEqual([
-      'BEGIN, FENCE, COMMIT, FENCE, COMMIT',
-      ['FENCE_OUTSIDE_TRANSACTION'],
-    ]);
+    expect(database.commands).toBe('BEGIN, FENCE, COMMIT, FENCE, COMMIT');
   });
 
   it('fails if it was overtaken since, even if the caller has a new token by then', async () => {
@@ -66,11 +53,6 @@ describe('a callback that ends the transaction', () => {
       reused.token += 2;
     });
     await expect(writing).rejects.toThrow(StaleFencingTokenError);
-  });
-
-  it.each(['COMMIT', 'ROLLBACK'])('gets a warning if it throws after a %s', async (end) => {
-    await expect(fencedWrite(client, FENCE, (sql) => sql.query(end).then(planned))).rejects.toThrow('planned');
-    expect(warnings()).toEqual(['FENCE_OUTSIDE_TRANSACTION']);
   });
 
   it('fails if it was overtaken after a rollback to a savepoint from before the fence', async () => {
@@ -130,17 +112,15 @@ describe('a fenced write', () => {
 });
 
 describe('guardFence', () => {
-  it('warns outside a transaction, but not in one', async () => {
+  it('is refused outside a transaction, but not in one', async () => {
+    for (const sql of [pool, client]) await expect(guardFence(sql, FENCE)).rejects.toThrow('outside a transaction');
     await client.query('BEGIN');
     await guardFence(client, FENCE);
-    expect(warnings()).toEqual([]);
-    await guardFence(pool, FENCE);
-    expect(warnings()).toEqual(['FENCE_OUTSIDE_TRANSACTION']);
   });
 
   it('uses the connection on which an enclosing call has locked the row', async () => {
     await fencedWrite(pool, FENCE, (_sql) => guardFence(pool, FENCE));
-    expect([database.states, warnings()]).toEqual([['committed'], []]);
+    expect(database.states).toEqual(['committed']);
   });
 
   it('takes a text or a number as the resource, and refuses undefined', async () => {

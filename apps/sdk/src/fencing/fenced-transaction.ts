@@ -1,53 +1,127 @@
 // The path of `fencedWrite`: take a connection, begin, check the fence, call, commit.
-import { unknownObject, type Connection, type Pool } from './connections.js';
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import type { TokenHold } from '../locks/token-holds.js';
+import { unlessAborted } from '../waiting/races.js';
+import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
+import { connectionSource, unknownObject } from './connections.js';
 import { checkAgain, raiseFence, type Fence } from './fence-check.js';
 import { duringLoan, lend, newLoan } from './lent-client.js';
-import { inFrame, openFrames, take, type Taken } from './nesting.js';
+import { enclosingConnection, inFrame, openFrames, take, type Taken } from './nesting.js';
 import type { SqlRunner } from './sql-runner.js';
 import {
+  failTransaction,
   fenceTransactionId,
   markTransaction,
   swallowedError,
   transactionState,
-  warnOfNoTransaction,
 } from './transaction-state.js';
 
 export type Write<Result> = (client: SqlRunner) => Promise<Result>;
 
+type Scope = {
+  readonly hold: TokenHold | undefined;
+  /** Further resources to check with the token. */
+  readonly others: readonly string[];
+};
+
 /** A transaction in which the fence has passed. Ending it releases its connection. */
-type FencedTransaction = {
+type OpenTransaction = {
+  readonly id: string | null;
   commit(): Promise<void>;
   rollback(): Promise<void>;
 };
 
 export async function runFenced<Result>(
-  source: Pool | Connection,
+  sql: SqlRunner,
   fence: Fence,
   write: Write<Result>,
+  scope: Scope,
 ): Promise<Result> {
-  const connection = await take(source);
-  const transaction = await beginAndCheck(connection, fence);
-  return commitAfter(transaction, call(connection, fence, write));
+  // Such a callback writes through the pool: outside the transaction, and possibly waiting for this call's connection.
+  if (typeof write !== 'function' || write.length === 0)
+    throw new InvalidArgumentError(
+      'the callback of a fenced write must declare a parameter without a default, and write through it: (client) => client.query(…)',
+      { details: { field: 'write' } },
+    );
+  const source = connectionSource(sql);
+  const connection = await take(enclosingConnection(source, fence.resource) ?? source, fence);
+  const transaction = await beginAndCheck(connection, fence, scope);
+  const ended = scope.hold?.ended;
+  const run = (client: SqlRunner): Promise<Result> =>
+    inFrame({ resources: [fence.resource, ...scope.others], connection: { ...connection, client } }, () =>
+      write(client),
+    );
+  let result: Result;
+  try {
+    // After the check, so that an overtaken holder learns that its token is stale.
+    ended?.throwIfAborted();
+    result = await (connection.pool === null
+      ? callOnOwn(connection, run, ended)
+      : callOnLent(connection, fence, run, ended));
+    ended?.throwIfAborted();
+  } catch (error) {
+    // A rollback would wait behind a statement that hangs.
+    await (ended?.aborted && connection.destroy ? connection.destroy(transaction.id) : transaction.rollback());
+    throw error;
+  }
+  await transaction.commit();
+  return result;
 }
 
-async function beginAndCheck(connection: Taken, fence: Fence): Promise<FencedTransaction> {
+/** A pool's connection is only lent to `write`, because other requests use it next. The call ends with the hold. */
+function callOnLent<Result>(
+  connection: Taken,
+  fence: Fence,
+  write: Write<Result>,
+  ended: AbortSignal | undefined,
+): Promise<Result> {
+  const loan = newLoan(connection, fence);
+  return duringLoan(loan, () => unlessAborted(write(lend(connection.client, loan)), ended));
+}
+
+/**
+ * The caller's own connection cannot be taken from `write`, and after a rollback it would write without a fence. So the end of the
+ * hold makes the transaction fail, which unlocks the row, and the call goes on waiting.
+ */
+async function callOnOwn<Result>(
+  connection: Taken,
+  write: Write<Result>,
+  ended: AbortSignal | undefined,
+): Promise<Result> {
+  if (ended === undefined) return write(connection.client);
+  let failing: Promise<void> | undefined;
+  const fail = (): void => void (failing = failTransaction(connection.sql));
+  listenForAbort(ended, fail);
+  try {
+    return await write(connection.client);
+  } catch (error) {
+    throw ended.aborted ? ended.reason : error;
+  } finally {
+    stopListening(ended, fail);
+    await failing;
+  }
+}
+
+async function beginAndCheck(connection: Taken, fence: Fence, { hold, others }: Scope): Promise<OpenTransaction> {
   const { sql } = connection;
   const transaction = await connection.begin(connection.isNested).catch(async (error: unknown) => {
     await connection.release(true);
     throw error;
   });
-  const undo = async (): Promise<void> => {
+  const rollback = async (): Promise<void> => {
     // The error that matters is the first one; a connection that cannot roll back is broken anyway.
     const [{ status }] = await Promise.allSettled([transaction.rollback()]);
     await connection.release(status === 'rejected');
   };
   const fail = async (error: unknown): Promise<never> => {
-    await undo();
+    await rollback();
     throw error;
   };
-  const canBeAsked = await raiseFence(sql, fence).catch(fail);
+  const canBeAsked = await raiseFence(connection, fence, hold).catch(fail);
   if (canBeAsked && connection.isOwnObject) await fail(unknownObject());
-  const id = canBeAsked ? await fenceTransactionId(sql) : null;
+  const otherFences = others.map((resource) => ({ resource, token: fence.token }));
+  for (const other of otherFences) await raiseFence(connection, other, hold).catch(fail);
+  const id = canBeAsked ? await fenceTransactionId(sql).catch(fail) : null;
   // The id does not show a rollback to an earlier savepoint, which unlocks the row too.
   const needsMark = id !== null && transaction.isInherited;
   const isMarked = needsMark ? await markTransaction(sql, openFrames().length).catch(fail) : null;
@@ -57,10 +131,9 @@ async function beginAndCheck(connection: Taken, fence: Fence): Promise<FencedTra
     const state = await transactionState(sql, id);
     if (state === 'in progress') return false;
     if (state === 'aborted') refuseRollback();
-    if (state === 'committed') warnOfNoTransaction();
     // A second check is the last resort, because it runs under the callback's settings, and restores a deleted row.
     const hasStayedLocked = state === 'current' && (isMarked === null || (await isMarked()));
-    if (!hasStayedLocked) await checkAgain(sql, fence);
+    if (!hasStayedLocked) for (const each of [fence, ...otherFences]) await checkAgain(connection, each);
     return true;
   };
   const commit = async (): Promise<void> => {
@@ -74,31 +147,7 @@ async function beginAndCheck(connection: Taken, fence: Fence): Promise<FencedTra
         'the write may not be committed: query() ran the transaction on several connections. Pass the pool itself to fencedWrite(), or one connection',
       );
   };
-  const rollback = async (): Promise<void> => {
-    // If the callback has ended the transaction, the rollback cannot undo its writes.
-    const state = id === null ? null : await transactionState(sql, id).catch(() => null);
-    if (state === 'aborted' || state === 'committed') warnOfNoTransaction();
-    await undo();
-  };
-  return { commit, rollback };
-}
-
-/** A pool's connection is only lent to `write`, because other requests use it next. */
-function call<Result>(connection: Taken, fence: Fence, write: Write<Result>): Promise<Result> {
-  const run = (client: SqlRunner): Promise<Result> =>
-    inFrame({ resource: fence.resource, connection: { ...connection, client } }, () => write(client));
-  if (connection.pool === null) return run(connection.client);
-  const loan = newLoan(connection, fence);
-  return duringLoan(loan, () => run(lend(connection.client, loan)));
-}
-
-async function commitAfter<Result>(transaction: FencedTransaction, writing: Promise<Result>): Promise<Result> {
-  const result = await writing.catch(async (error: unknown) => {
-    await transaction.rollback();
-    throw error;
-  });
-  await transaction.commit();
-  return result;
+  return { id, commit, rollback };
 }
 
 function refuseRollback(): never {

@@ -24,7 +24,7 @@ export const originalOf = (sql: SqlRunner): SqlRunner => originals.get(sql) ?? s
 /** A loan that checks the fence before each statement, once the callback has ended the transaction. */
 export function newLoan(connection: Connection, fence: Fence): Loan {
   const check = (): Promise<void> =>
-    checkAgain(connection.sql, fence).catch((error: unknown) => {
+    checkAgain(connection, fence).catch((error: unknown) => {
       // A failed transaction writes nothing, and must be able to roll back.
       if (!isInFailedTransaction(error)) throw error;
     });
@@ -102,5 +102,5 @@ function refuse(args: readonly unknown[], error: unknown): unknown {
 
 const endedError = (): Error =>
   new Error(
-    'the statement was not sent: the transaction of fencedWrite() has ended. Await every statement in the callback, and begin no transaction there',
+    'the statement was not sent: the fenced transaction has ended, with its callback or its lock. Await every statement in the callback, and begin no transaction there',
   );

@@ -1,13 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClient, FakePool, FakePostgres } from '../test-support/fake-postgres.js';
+import { FakeClient, FakePool, FakePostgres, FENCE } from '../test-support/fake-postgres.js';
 import { microtasksDone } from '../../../../test/support/virtual-clock.js';
 import { connectionSource } from './connections.js';
-import { enclosingConnection, inFrame, openFrames, take, type Taken } from './nesting.js';
+import { enclosingConnection, inFrame, openFrames, take as takeFor, type Taken } from './nesting.js';
 
+const take = (source: Parameters<typeof takeFor>[0]) => takeFor(source, FENCE);
 const newClient = () => connectionSource(new FakeClient(new FakePostgres()));
 const newPool = () => connectionSource(new FakePool(new FakePostgres()));
 const holding = <Result>(connection: Taken | null, inside: () => Result | Promise<Result>) =>
-  inFrame({ resource: 'a', connection }, async () => inside());
+  inFrame({ resources: ['a'], connection }, async () => inside());
 
 describe('calls on one connection', () => {
   it('get it one after another', async () => {

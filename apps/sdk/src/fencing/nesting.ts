@@ -1,6 +1,8 @@
 // Gives each call of `fencedWrite` a connection to itself, also if calls share one or run inside each other.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { Connection, Pool } from './connections.js';
+import type { Connection, Lent, Pool } from './connections.js';
+import type { Fence } from './fence-check.js';
+import { Turns } from '../waiting/turns.js';
 import { originalOf } from './lent-client.js';
 
 /** A connection that no other call uses until `release`. */
@@ -10,14 +12,18 @@ export type Taken = Connection & {
   /** Whether an enclosing call has a transaction on it. */
   readonly isNested: boolean;
   release(isBroken: boolean): unknown;
+  /** Only a pool's connection has it. */
+  readonly destroy?: Lent['destroy'] | undefined;
 };
 
 /** A callback of `fencedWrite`. `connection` is null once it has no transaction. */
-type Frame = { readonly resource: string; connection: Taken | null };
+type Frame = { readonly resources: readonly string[]; connection: Taken | null };
 
 const frames = new AsyncLocalStorage<readonly Frame[]>();
 /** The last call in the queue of a connection, or in that of the calls nested in a frame. */
 const queues = new WeakMap<object, Promise<unknown>>();
+
+const turnsOfPools = new WeakMap<object, Turns>();
 
 const enclosingFrames = (): readonly Frame[] => frames.getStore() ?? [];
 
@@ -27,12 +33,12 @@ export const openFrames = (): readonly Frame[] => enclosingFrames().filter(({ co
 export function enclosingConnection(source: Pool | Connection, resource: string): Connection | null {
   if (!('take' in source)) return null;
   const holds = (frame: Frame): boolean =>
-    frame.resource === resource && frame.connection?.pool?.identity === source.identity;
+    frame.resources.includes(resource) && frame.connection?.pool?.identity === source.identity;
   return enclosingFrames().find(holds)?.connection ?? null;
 }
 
-export async function take(source: Pool | Connection): Promise<Taken> {
-  if ('take' in source) return { ...(await source.take()), pool: source, isNested: false };
+export async function take(source: Pool | Connection, fence: Fence): Promise<Taken> {
+  if ('take' in source) return { ...(await takeInTurn(source, fence)), pool: source, isNested: false };
   const original = originalOf(source.sql);
   const outer = enclosingFrames().findLast(({ connection }) => connection && originalOf(connection.sql) === original);
   // Concurrent calls on one connection would commit and roll back each other's statements.
@@ -40,7 +46,25 @@ export async function take(source: Pool | Connection): Promise<Taken> {
   let release = (): void => undefined;
   queues.set(outer ?? original, new Promise<void>((resolve) => (release = resolve)));
   await previous;
-  return { ...source, pool: null, isNested: outer !== undefined, release };
+  return { ...source, pool: null, isNested: outer !== undefined, release, destroy: undefined };
+}
+
+/** The calls of one holder need the same row. They wait for each other here, so that one that hangs costs a single connection. */
+async function takeInTurn(pool: Pool, { resource, token }: Fence): Promise<Lent> {
+  // A nested call has a row already. It waits in Postgres, which detects a deadlock.
+  if (openFrames().length > 0) return pool.take();
+  const turns = turnsOfPools.get(pool.identity) ?? new Turns();
+  turnsOfPools.set(pool.identity, turns);
+  const pass = await turns.take([`${token} ${resource}`]);
+  const lent = await pool.take().catch((error: unknown) => {
+    pass();
+    throw error;
+  });
+  return {
+    ...lent,
+    release: (isBroken) => (pass(), lent.release(isBroken)),
+    destroy: (id) => lent.destroy(id).finally(pass),
+  };
 }
 
 export async function inFrame<Result>(frame: Frame, write: () => Promise<Result>): Promise<Result> {

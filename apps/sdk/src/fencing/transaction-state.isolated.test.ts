@@ -21,7 +21,7 @@ it('asks for the id of a transaction only once it knows that it may', async () =
   const { asked, idFor } = await newProcess();
   const ids = [await idFor({ 'id?': '11' }), await idFor({ 'allowed?': 'yes', 'id?': '12' })];
   expect([...ids, await idFor({ 'id?': '13' }), await idFor({})]).toEqual([null, '12', '13', null]);
-  expect(asked).toEqual(['allowed?', 'allowed?', 'id?', 'id?', 'id?']);
+  expect(asked).toEqual(['allowed?', 'status?', 'allowed?', 'id?', 'id?', 'id?']);
 });
 
 it('takes only digits for an id, because it becomes part of a statement', async () => {

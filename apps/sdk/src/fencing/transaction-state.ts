@@ -1,5 +1,5 @@
 // Asks Postgres about the current transaction, because no query library reports it reliably.
-import { warnOnce } from '../options/option-warnings.js';
+import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { hasSqlState } from './error-chain.js';
 import { selectText, type SqlRunner } from './sql-runner.js';
 
@@ -18,15 +18,19 @@ let canAsk = false;
 
 /**
  * The id of the transaction that has just raised a fence, or null. Raising it is a write, which gives a transaction its id.
- * So if the next statement finds no id, the fence is committed already, and the caller is warned.
+ * So if the next statement finds no id, the fence is committed already.
+ * @throws InvalidArgumentError in that case
  */
 export async function fenceTransactionId(sql: SqlRunner): Promise<string | null> {
   // The fence has passed, whatever these say. A lost connection fails the next statement too.
   const ask = (text: string): Promise<string | null> => selectText(sql, text).catch(() => null);
-  if (!canAsk && (await ask(CAN_ASK_SQL)) !== 'yes') return null;
+  if (!canAsk && (await ask(CAN_ASK_SQL)) !== 'yes') {
+    if ((await ask(STATUS_SQL)) === 'I') throw noTransaction();
+    return null;
+  }
   canAsk = true;
   const id = await ask(TRANSACTION_ID_SQL);
-  if (id === 'none') warnOfNoTransaction();
+  if (id === 'none') throw noTransaction();
   return id !== null && /^\d+$/.test(id) ? id : null;
 }
 
@@ -67,9 +71,24 @@ export const isInFailedTransaction = (error: unknown): boolean => hasSqlState(er
 export const swallowedError = (): Error =>
   new Error('nothing was written: a statement had failed, and `write` did not throw its error');
 
-export function warnOfNoTransaction(): void {
-  warnOnce(
-    'LATCHKEY_FENCE_OUTSIDE_TRANSACTION',
-    'a fence was checked outside a transaction, or its transaction ended early, so it does not protect the writes that follow. Check it and write in one transaction',
+export const noTransaction = (): InvalidArgumentError =>
+  new InvalidArgumentError(
+    'a fence protects nothing outside a transaction. Pass the connection of the transaction that writes, or use lock(name, { fence }) and its transaction()',
+    { details: { field: 'sql' } },
   );
+
+/** Postgres then unlocks the transaction's rows, and refuses its statements until a rollback. */
+export async function failTransaction(sql: SqlRunner): Promise<void> {
+  await Promise.allSettled([
+    (async () => sql.query(`DO 'BEGIN RAISE ''the lock of this fenced transaction has ended''; END'`))(),
+  ]);
+}
+
+/**
+ * Ends the session of a transaction whose connection was closed, because Postgres does not notice that while a statement runs.
+ * The transaction's id finds it also behind a pooler, where a process id may by now serve another client.
+ */
+export async function terminateTransaction(pool: SqlRunner, id: string): Promise<void> {
+  const text = 'SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE CAST(backend_xid AS text) = $1';
+  await pool.query(text, [String(BigInt.asUintN(32, BigInt(id)))]);
 }

@@ -32,6 +32,11 @@ export async function runHolding<Result>(frame: Frame, work: () => Promise<Resul
   }
 }
 
+/** Runs `task` as if these calls enclosed it too. */
+export function withFrames<Result>(added: readonly Frame[], task: () => Result): Result {
+  return added.length === 0 ? task() : frames.run([...(frames.getStore() ?? []), ...added], task);
+}
+
 /** Calls a function of the application. A shutdown waits for it, and lets it wait for further locks. */
 export function callFunction<Result>(
   register: StartedWork,

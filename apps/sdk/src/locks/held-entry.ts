@@ -45,6 +45,7 @@ export class HeldEntry {
    */
   #loss: Error | null = null;
   #controller: AbortController | null = null;
+  #ended: AbortController | null = null;
   #released: Promise<void> | null = null;
   /** Of the call that acquired it, and of those that have re-entered it. */
   #limits: HoldLimit[] | null = null;
@@ -58,6 +59,22 @@ export class HeldEntry {
     this.#controller ??= new AbortController();
     if (this.#state !== 'held' && !this.#controller.signal.aborted) this.#controller.abort(this.#whyEnded());
     return this.#controller.signal;
+  }
+
+  get name(): string {
+    return this.parts.name;
+  }
+
+  /** Like `signal`, but `askToStop` does not abort it. */
+  get ended(): AbortSignal {
+    this.#ended ??= new AbortController();
+    if (this.#state !== 'held') this.#ended.abort(this.#whyEnded());
+    return this.#ended.signal;
+  }
+
+  /** The time until `maxHoldMs`, or Infinity. */
+  get limitMs(): number {
+    return this.#state === 'held' ? Math.min(...(this.#limits ?? []).map(({ remainingMs }) => remainingMs)) : 0;
   }
 
   get isReleased(): boolean {
@@ -133,6 +150,7 @@ export class HeldEntry {
     this.#cancelLimits();
     this.#onEnded?.(null);
     this.#controller?.abort(this.#whyEnded());
+    this.#ended?.abort(this.#whyEnded());
     this.#released = this.parts.giveBack(this);
     return this.#released;
   }
@@ -171,7 +189,10 @@ export class HeldEntry {
   #tell(error: Error): void {
     this.#loss = error;
     this.#onEnded?.(error);
-    inBackground(() => this.#controller?.abort(error));
+    inBackground(() => {
+      this.#controller?.abort(error);
+      this.#ended?.abort(error);
+    });
   }
 
   #cancelLimits(): void {

@@ -1,6 +1,8 @@
 import type { LockHold, LockKindFields, WireLock } from '@latchkey/contracts';
 import { fromJsonBytes, toJsonBytes } from '../kv/text-codec.js';
 import { hasCode, InvalidArgumentError } from '../errors/latchkey-error.js';
+import { NO_FENCE, type LockFence, type FencedTransaction } from '../fencing/lock-fence.js';
+import type { SqlRunner } from '../fencing/sql-runner.js';
 import {
   adviceFor,
   checked,
@@ -50,9 +52,17 @@ export type LockSpec = {
   readonly deadlockTimeoutMs: number;
   readonly kind: LockKindFields | undefined;
   readonly defaults: AcquireOptions | undefined;
+  readonly fence: LockFence | undefined;
 };
 
 export type LockContext = { readonly signal: AbortSignal; readonly fencingToken: number; readonly lock: Lock };
+
+/** The context of a lock's `run`. `Client` is what its `fence` gives: a `pg` client, or TypeORM's `EntityManager`. */
+export type FencedContext<Client = SqlRunner> = Omit<LockContext, 'lock'> & {
+  readonly lock: Lock<Client>;
+  /** The same as `lock.transaction`. */
+  readonly transaction: FencedTransaction<Client>;
+};
 
 export const WAIT_RULES: Rules<WaitOptions> = { waitMs: DURATION, signal: SIGNAL, owner: CHECKED_LATER };
 /** For the call that makes a handle. */
@@ -74,7 +84,7 @@ const checkWeighted = optionCheck<SemaphoreAcquireOptions>(
 const checkInspect = optionCheck<ConsistencyOptions>('inspect', CONSISTENCY_RULES);
 
 /** A lock of any kind, by its name: `latchkey.lock('orders/42')`. Costs nothing until it is used. */
-export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
+export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client = SqlRunner> {
   constructor(
     readonly name: string,
     private readonly queues: QueueClient,
@@ -87,19 +97,21 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
    * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node responds; the signal's
    * reason when it aborts
    */
-  async acquire(options?: Options): Promise<Lock> {
+  async acquire(options?: Options): Promise<Lock<Client>> {
     const maxHoldMs = this.#maxHoldOf(options);
     const pending = this.#obtain(options);
-    return this.#lockOn(pending instanceof Promise ? await pending : pending, pending, maxHoldMs);
+    const entry = pending instanceof Promise ? await pending : pending;
+    return this.#fenced(this.#lockOn(entry, pending, maxHoldMs), entry);
   }
 
   /** Acquires the lock if it is free now, and otherwise returns null. */
-  async tryAcquire(options?: Omit<AcquireOptions, 'waitMs'> & Omit<Options, 'waitMs'>): Promise<Lock | null> {
+  async tryAcquire(options?: Omit<AcquireOptions, 'waitMs'> & Omit<Options, 'waitMs'>): Promise<Lock<Client> | null> {
     const maxHoldMs = this.#maxHoldOf(options);
     const immediate = withoutWait(this.#check(options ?? {}));
     try {
       const pending = this.#obtain(immediate);
-      return this.#lockOn(pending instanceof Promise ? await pending : pending, pending, maxHoldMs);
+      const entry = pending instanceof Promise ? await pending : pending;
+      return await this.#fenced(this.#lockOn(entry, pending, maxHoldMs), entry);
     } catch (error) {
       if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) return null;
       throw error;
@@ -111,15 +123,22 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
    * even if the release fails; a release that cannot be confirmed is retried in the background.
    * @throws as `acquire`; the signal's reason, with `hasRun` and `result`, if it aborted before the function ended or released the lock
    */
-  async run<Result>(work: (context: LockContext) => Promise<Result> | Result, options?: Options): Promise<Result> {
+  async run<Result>(
+    work: (context: FencedContext<Client>) => Promise<Result> | Result,
+    options?: Options,
+  ): Promise<Result> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
     const maxHoldMs = this.#maxHoldOf(options);
     const pending = this.#obtain(options);
     const entry = pending instanceof Promise ? await pending : pending;
     const lock = this.#lockOn(entry, pending, maxHoldMs);
+    const { fence } = this.spec;
+    if (fence !== undefined) await fence.record(lock, entry);
     // The client has closed since the grant.
     if (entry.loss !== null) return lock[Symbol.asyncDispose]().then(() => Promise.reject(entry.loss));
-    const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
+    const transaction: FencedTransaction<Client> = fence === undefined ? NO_FENCE : (write) => lock.transaction(write);
+    const call = (): Promise<Result> | Result =>
+      work({ signal: lock.signal, fencingToken: lock.fencingToken, lock, transaction });
     // A call that re-enters the lock stays in the context that it has.
     const around = pending === entry ? undefined : entry.around;
     const frame = { client: this.queues, entry, work: this.queues.work.add({ name: this.name, hold: entry }) };
@@ -201,11 +220,15 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions> {
   }
 
   /** @param obtained what `#obtain` returned, which is the entry itself if the call has re-entered it */
-  #lockOn(entry: HeldEntry, obtained: HeldEntry | Promise<HeldEntry>, maxHoldMs: number | undefined): Lock {
-    if (maxHoldMs === undefined) return new Lock(this.name, entry);
+  #lockOn(entry: HeldEntry, obtained: HeldEntry | Promise<HeldEntry>, maxHoldMs: number | undefined): Lock<Client> {
+    if (maxHoldMs === undefined) return new Lock(this.name, entry, undefined, this.spec.fence);
     const limit = this.queues.newLimit(maxHoldMs);
     entry.limitTo(limit);
-    return new Lock(this.name, entry, obtained === entry ? limit : undefined);
+    return new Lock(this.name, entry, obtained === entry ? limit : undefined, this.spec.fence);
+  }
+
+  #fenced(lock: Lock<Client>, entry: HeldEntry): Lock<Client> | Promise<Lock<Client>> {
+    return this.spec.fence?.record(lock, entry) ?? lock;
   }
 
   #ask(request: EntryRequest, chain: readonly HeldEntry[]): Promise<HeldEntry> {

@@ -1,4 +1,6 @@
 import { LockNotHeldError } from '../errors/latchkey-error.js';
+import { NO_FENCE, type LockFence } from '../fencing/lock-fence.js';
+import type { SqlRunner } from '../fencing/sql-runner.js';
 import type { HeldEntry } from './held-entry.js';
 import type { HoldLimit } from './hold-limit.js';
 
@@ -6,7 +8,7 @@ import type { HoldLimit } from './hold-limit.js';
 export let lossOf: (lock: Lock) => Error | null | undefined;
 
 /** A lock that is held, until `release()`, the end of `await using`, the loss of the session, `maxHoldMs`, or a forced release. */
-export class Lock implements AsyncDisposable {
+export class Lock<Client = SqlRunner> implements AsyncDisposable {
   #isReleased = false;
   #lossAtRelease: Error | undefined = undefined;
 
@@ -19,6 +21,7 @@ export class Lock implements AsyncDisposable {
     private readonly entry: HeldEntry,
     /** The limit of a call that has re-entered the hold. It ends with that call. */
     private readonly ownLimit?: HoldLimit,
+    private readonly fence?: LockFence,
   ) {
     entry.users += 1;
   }
@@ -49,6 +52,14 @@ export class Lock implements AsyncDisposable {
   assertHeld(): void {
     this.entry.assertHeld();
     if (this.#isReleased) throw new LockNotHeldError(`${this.name} is not held any more`);
+  }
+
+  /**
+   * For a lock with a `fence`: `fencedWrite` with that database, the lock's name and its token. The transaction ends with the hold.
+   * @throws as `fencedWrite`; InvalidArgumentError without a `fence`
+   */
+  transaction<Result>(callback: (client: Client) => Promise<Result>): Promise<Result> {
+    return this.fence?.transaction(this.entry, callback) ?? NO_FENCE();
   }
 
   /**

@@ -19,6 +19,7 @@ import { acquireRequest, releaseRequest, type EntryTarget, type EntryRequest } f
 import { EvictionWatch } from './eviction-watch.js';
 import { LockDiagnostics } from './lock-diagnostics.js';
 import { lockHeldError } from './lock-held.js';
+import { registerHolds } from './token-holds.js';
 import { CLEAN_REFUSALS, isGoneAnyway, UnsettledEntry } from './queue-failures.js';
 import { nextSession } from './next-session.js';
 
@@ -66,6 +67,7 @@ export class QueueClient {
 
   constructor(private readonly parts: QueueClientParts) {
     this.work = parts.work;
+    registerHolds(this.#held);
     this.waits = new LockWaits(parts.work, parts.sleeps);
     this.#localWaits = new LocalWaitReports(parts);
     this.diagnostics = new LockDiagnostics(parts);

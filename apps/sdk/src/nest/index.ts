@@ -6,7 +6,7 @@ export { LatchkeyHealthIndicator } from './health/latchkey.health.js';
 export { LatchkeyExceptionFilter } from './http/latchkey-exception.filter.js';
 export { LatchkeyTestingModule, type LatchkeyTestingOptions } from './testing/latchkey-testing.module.js';
 
-export { CurrentLock, currentLock, type HeldLock } from './locks/current-lock.js';
+export { CurrentLock, currentLock, type FencedLock, type HeldLock } from './locks/current-lock.js';
 export { Locked, type LockedOptions } from './locks/locked.decorator.js';
 export { LeaderOnly, type LeaderOnlyOptions } from './leader/leader-only.decorator.js';
 export type { LeaderContext } from './leader/campaign.js';

@@ -13,8 +13,8 @@ const WRONG_VALUES: readonly unknown[] = [
 /** Stands for an argument or option that takes any JSON, and so has no wrong type. */
 export const ANY_JSON = 'any JSON';
 
-/** Valid values for all options of a call. The compiler demands one for each. */
-type AllOptions<Argument> = { readonly [Name in keyof Argument]-?: Argument[Name] };
+/** Valid values for all options of a call. The compiler demands one for each, except `fence`, which test/e2e/fencing checks with a database. */
+type AllOptions<Argument> = { readonly [Name in keyof Argument as Exclude<Name, 'fence'>]-?: Argument[Name] };
 export type Sample<Args extends readonly unknown[]> = {
   /** A valid value for each argument. The options hold only those that the call needs. */
   readonly args: Required<Args>;
@@ -35,7 +35,7 @@ export type Sample<Args extends readonly unknown[]> = {
 /** A sample for each method that takes arguments. The compiler demands one for a new method. */
 export type Samples<Subject> = {
   readonly [
-    Name in keyof Subject as Subject[Name] extends (...args: infer Args) => unknown
+    Name in Exclude<keyof Subject, 'transaction'> as Subject[Name] extends (...args: infer Args) => unknown
       ? Args extends []
         ? never
         : Name

@@ -69,6 +69,14 @@ export class HoldState {
     return this.#controller.signal;
   }
 
+  get ended(): AbortSignal {
+    return this.signal;
+  }
+
+  get limitMs(): number {
+    return this.remainingMs;
+  }
+
   /** Checks the clock, because a blocked event loop delays the timer. */
   isHeld(): boolean {
     if (!this.isEnded && this.remainingMs === 0) this.#lose('expired', 'its time is up');

@@ -1,5 +1,7 @@
 import { MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '@latchkey/contracts';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
+import { NO_FENCE, type LockFence } from '../../fencing/lock-fence.js';
+import type { SqlRunner } from '../../fencing/sql-runner.js';
 import { CHECKED_LATER, optionCheck } from '../../options/option-checks.js';
 import type { HoldState } from './hold-state.js';
 
@@ -20,20 +22,23 @@ export function checkTtl(call: string, ttlMs: number): void {
 }
 
 /** A timed lock that is held, until its time is up or some process releases it. It outlives its client. */
-export class TimedHold implements AsyncDisposable {
+export class TimedHold<Client = SqlRunner> implements AsyncDisposable {
   /** Lets another process of the same identity `resume` this hold, and no later one. */
   readonly id: string;
   /** From the same sequence as the tokens of `lock(name)`. An extension keeps it. */
   readonly fencingToken: number;
   readonly #state: HoldState;
+  readonly #fence: LockFence | undefined;
 
   constructor(
     readonly name: string,
     state: HoldState,
+    fence?: LockFence,
   ) {
     this.id = state.id;
     this.fencingToken = state.fencingToken;
     this.#state = state;
+    this.#fence = fence;
   }
 
   /** How long the hold can be relied on without an extension; 0 once it has ended. */
@@ -66,6 +71,14 @@ export class TimedHold implements AsyncDisposable {
     const ttlMs = typeof options === 'object' ? checkExtend(options).ttlMs : Number.NaN;
     if (ttlMs !== undefined) checkTtl('extend', ttlMs);
     await this.#state.extend(ttlMs);
+  }
+
+  /**
+   * For a lock with a `fence`: `fencedWrite` with that database, the lock's name and its token. The transaction ends with the hold.
+   * @throws as `fencedWrite`; InvalidArgumentError without a `fence`
+   */
+  transaction<Result>(callback: (client: Client) => Promise<Result>): Promise<Result> {
+    return this.#fence?.transaction(this.#state, callback) ?? NO_FENCE();
   }
 
   /**

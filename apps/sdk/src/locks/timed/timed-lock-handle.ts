@@ -1,5 +1,7 @@
 import { isLeaseIdText } from '@latchkey/contracts';
 import { hasCode, InvalidArgumentError } from '../../errors/latchkey-error.js';
+import { FENCE, LockFence, type FencedTransaction } from '../../fencing/lock-fence.js';
+import type { SqlRunner } from '../../fencing/sql-runner.js';
 import { checked, CHECKED_LATER, optionCheck, REQUIRED_FUNCTION, REQUIRED_TEXT } from '../../options/option-checks.js';
 import { callFunction, enclosingEntries } from '../call-chain.js';
 import type { EntryRequest } from '../entry-request.js';
@@ -11,32 +13,37 @@ import type { HoldState } from './hold-state.js';
 import { checkTtl, TimedHold } from './timed-hold.js';
 import type { TimedHolds } from './timed-holds.js';
 
-export type TimedLockOptions = {
+export type TimedLockOptions<Sql extends SqlRunner = SqlRunner> = {
   /** How long a hold lasts from its grant: 100 to 86,400,000. */
   readonly ttlMs: number;
+  /** As for `lock(name, { fence })`. */
+  readonly fence?: Sql | undefined;
 };
 
-export type TimedLockContext = {
+export type TimedLockContext<Client = SqlRunner> = {
   readonly signal: AbortSignal;
   readonly fencingToken: number;
-  readonly lock: TimedHold;
+  readonly lock: TimedHold<Client>;
+  /** The same as `lock.transaction`. */
+  readonly transaction: FencedTransaction<Client>;
 };
 
-type Client = { readonly queues: QueueClient; readonly timedHolds: TimedHolds };
+type Parts = { readonly queues: QueueClient; readonly timedHolds: TimedHolds };
 
 /** The TTL is its limit. */
 const checkAcquire = optionCheck<Omit<AcquireOptions, 'maxHoldMs'>>('acquire', WAIT_RULES);
-const checkTimedLock = optionCheck<TimedLockOptions>('timedLock', { ttlMs: CHECKED_LATER });
+const checkTimedLock = optionCheck<TimedLockOptions>('timedLock', { ttlMs: CHECKED_LATER, fence: FENCE });
 
 /** An exclusive lock with a time limit: `latchkey.timedLock('cart/42', { ttlMs })`. Costs nothing until it is used. */
-export class TimedLockHandle {
+export class TimedLockHandle<Client = SqlRunner> {
   /** The first of its names. */
   readonly name: string;
   readonly #otherNames: readonly string[];
   readonly #ttlMs: number;
-  readonly #client: Client;
+  readonly #client: Parts;
+  readonly #fence: LockFence | undefined;
 
-  constructor(client: Client, names: string | readonly string[], options: TimedLockOptions) {
+  constructor(client: Parts, names: string | readonly string[], options: TimedLockOptions) {
     const [name, ...otherNames] = new Set([names].flat());
     if (typeof name !== 'string' || otherNames.some((other) => typeof other !== 'string'))
       throw new InvalidArgumentError('timedLock() takes a lock name, or an array of at least one', {
@@ -47,6 +54,7 @@ export class TimedLockHandle {
     this.name = name;
     this.#otherNames = otherNames;
     this.#client = client;
+    this.#fence = options.fence && new LockFence(options.fence, [name, ...otherNames]);
   }
 
   /**
@@ -54,12 +62,12 @@ export class TimedLockHandle {
    * @throws LockHeldError when `waitMs` is over; DeadlockError; UnavailableError when no node responds; LatchkeyError TOO_MANY;
    * the signal's reason when it aborts
    */
-  async acquire(options: Omit<AcquireOptions, 'maxHoldMs'> = {}): Promise<TimedHold> {
-    return new TimedHold(this.name, await this.#obtain(options));
+  async acquire(options: Omit<AcquireOptions, 'maxHoldMs'> = {}): Promise<TimedHold<Client>> {
+    return this.#holdOn(await this.#obtain(options));
   }
 
   /** Acquires the lock if it is free now, and otherwise returns null. */
-  async tryAcquire(options: Omit<AcquireOptions, 'waitMs' | 'maxHoldMs'> = {}): Promise<TimedHold | null> {
+  async tryAcquire(options: Omit<AcquireOptions, 'waitMs' | 'maxHoldMs'> = {}): Promise<TimedHold<Client> | null> {
     try {
       return await this.acquire(withoutWait(checkAcquire(options)));
     } catch (error) {
@@ -74,13 +82,16 @@ export class TimedLockHandle {
    * @throws as `acquire`; the signal's reason, with `hasRun` and `result`, if it aborted before the function ended or released the lock
    */
   async run<Result>(
-    work: (context: TimedLockContext) => Promise<Result> | Result,
+    work: (context: TimedLockContext<Client>) => Promise<Result> | Result,
     options: Omit<AcquireOptions, 'maxHoldMs'> = {},
   ): Promise<Result> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
     const state = await this.#obtain(options);
-    const lock = new TimedHold(this.name, state);
-    const call = (): Promise<Result> | Result => work({ signal: lock.signal, fencingToken: lock.fencingToken, lock });
+    const pending = this.#holdOn(state);
+    const lock = pending instanceof Promise ? await pending : pending;
+    const transaction: FencedTransaction<Client> = (write) => lock.transaction(write);
+    const call = (): Promise<Result> | Result =>
+      work({ signal: lock.signal, fencingToken: lock.fencingToken, lock, transaction });
     // The release is part of the work, because the end of the session would not free the hold.
     return callFunction(this.#client.queues.work, this.name, state, async () => {
       let result: Result;
@@ -103,10 +114,15 @@ export class TimedLockHandle {
    * Returns the hold with this `id`, without extending it. Null if it has ended, or is not a hold of this lock.
    * @throws PermissionDeniedError if it belongs to another identity
    */
-  async resume(id: string): Promise<TimedHold | null> {
+  async resume(id: string): Promise<TimedHold<Client> | null> {
     if (!isLeaseIdText(checked('resume', 'id', REQUIRED_TEXT, id))) return null;
     const state = await this.#client.timedHolds.resume(id, [this.name, ...this.#otherNames]);
-    return state === null ? null : new TimedHold(this.name, state);
+    return state === null ? null : new TimedHold(this.name, state, this.#fence);
+  }
+
+  #holdOn(state: HoldState): TimedHold<Client> | Promise<TimedHold<Client>> {
+    const hold = new TimedHold<Client>(this.name, state, this.#fence);
+    return this.#fence?.record(hold, state) ?? hold;
   }
 
   #obtain(options: AcquireOptions): Promise<HoldState> {

@@ -10,6 +10,7 @@ import {
 import { DiscoveryModule, ModulesContainer } from '@nestjs/core';
 import { Latchkey } from '../../latchkey.js';
 import { LatchkeyHealthIndicator } from '../health/latchkey.health.js';
+import { OutlastInterceptors } from '../locks/outer-calls.js';
 import { LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
 import { ClientFactory } from './client-factory.js';
 import { orderHooks } from './hook-order.js';
@@ -55,6 +56,7 @@ class LatchkeyClosingModule implements OnApplicationBootstrap, OnModuleDestroy, 
     LatchkeyRuntime,
     LatchkeyExplorer,
     LatchkeyHealthIndicator,
+    OutlastInterceptors,
     Shutdown,
   ],
   exports: [Latchkey, ClientFactory, LatchkeyRuntime, LatchkeyExplorer, LatchkeyHealthIndicator, Shutdown],

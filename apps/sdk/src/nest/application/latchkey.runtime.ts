@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { Inject, Injectable } from '@nestjs/common';
+import { ModuleRef } from '@nestjs/core';
 import { CORES } from '../../client-internals.js';
 import type { ReaderRegistry } from '../../config/readers/reader-registry.js';
 import { Latchkey } from '../../latchkey.js';
@@ -40,6 +41,7 @@ export class LatchkeyRuntime {
     @Inject(Latchkey) readonly client: Latchkey,
     @Inject(LATCHKEY_OPTIONS) readonly options: LatchkeyModuleOptions,
     @Inject(ClientFactory) private readonly factory: ClientFactory,
+    @Inject(ModuleRef) readonly moduleRef: ModuleRef,
   ) {
     const register = CORES.get(client)?.work ?? new StartedWork();
     const waitsForClient = waitsForClientWork(options);

@@ -1,5 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { isGenerator, isObservable } from '../../config/live/hook-results.js';
+import { NO_FENCE, type FencedTransaction } from '../../fencing/lock-fence.js';
+import type { SqlRunner } from '../../fencing/sql-runner.js';
 
 const LOCK_PARAMETERS = 'latchkey:lockParameters';
 
@@ -9,6 +11,12 @@ export type HeldLock = {
   readonly signal: AbortSignal;
   /** Pass it to the resource that the lock protects; see `guardFence`. */
   readonly fencingToken: number;
+};
+
+/** `Client` is what the lock's `fence` gives: a `pg` client, or TypeORM's `EntityManager`. */
+export type FencedLock<Client = SqlRunner> = HeldLock & {
+  /** For a `@Locked` method with a `fence`: `fencedWrite` with that database, the lock's name and its token. */
+  readonly transaction: FencedTransaction<Client>;
 };
 
 type Call = {
@@ -25,7 +33,7 @@ const storage = new AsyncLocalStorage<Call>();
  * can have the context of another caller: call this first, and pass the result to the task.
  * @throws Error outside such a method, and after a `@Locked` method has ended
  */
-export function currentLock(): HeldLock {
+export function currentLock<Client = SqlRunner>(): FencedLock<Client> {
   const call = storage.getStore();
   if (call === undefined)
     throw new Error('currentLock() was called outside a @Locked, @LeaderOnly or @CronOnce method');
@@ -33,7 +41,9 @@ export function currentLock(): HeldLock {
     throw new Error(
       `currentLock() was called outside ${call.label}, by a task that outlived it or was detached from it`,
     );
-  return call.held;
+  // A leadership or a partition has no fence.
+  if (!('transaction' in call.held)) Object.defineProperty(call.held, 'transaction', { value: NO_FENCE });
+  return call.held as FencedLock<Client>;
 }
 
 /** Passes `currentLock()` in this parameter of a `@Locked` or `@LeaderOnly` method. */

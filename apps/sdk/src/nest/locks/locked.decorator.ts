@@ -1,24 +1,33 @@
 import { Readable } from 'node:stream';
-import { StreamableFile } from '@nestjs/common';
+import { StreamableFile, type InjectionToken } from '@nestjs/common';
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
+import { isDatabase } from '../../fencing/connections.js';
+import type { SqlRunner } from '../../fencing/sql-runner.js';
 import type { Latchkey } from '../../latchkey.js';
 import { enclosingFrames } from '../../locks/call-chain.js';
 import { checkMaxHold } from '../../locks/hold-limit.js';
-import type { LockHandle } from '../../locks/lock-handle.js';
+import type { FencedContext, LockHandle } from '../../locks/lock-handle.js';
 import { shuttingDown } from '../../locks/lock-waits.js';
-import { CHECKED_LATER, FLAG, optionCheck, type Rules } from '../../options/option-checks.js';
+import { CHECKED_LATER, FLAG, optional, optionCheck, type Rules } from '../../options/option-checks.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
-import { isOutermost, isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
-import { isHoldingLock, type HeldLock } from './current-lock.js';
+import { isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
+import { isHoldingLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
 import { compileName } from './name-template.js';
-import { isInTransaction } from './transactions.js';
+import { outerEnclosure, outlastDecorators } from './outer-calls.js';
+import { runOutlasting, type Outlast } from './outlast.js';
+import { CallTransactions } from './transactions.js';
 
 type Names = string | readonly string[];
 // oxlint-disable-next-line typescript/no-explicit-any -- TypeScript cannot infer a method's parameters for a decorator's argument.
 type FromArguments<Result> = (...args: any[]) => Result;
 
 export type LockedOptions = {
+  /**
+   * A `pg` pool or a TypeORM `DataSource`, or its injection token. Each holder's token is recorded there before the method starts,
+   * and `currentLock().transaction` writes under that fence.
+   */
+  readonly fence?: SqlRunner | InjectionToken | undefined;
   /** Takes one side of a read/write lock. `write` is the same as the default, exclusive lock. */
   readonly mode?: 'read' | 'write';
   /** Takes a semaphore with this many permits. */
@@ -40,15 +49,15 @@ export type LockedOptions = {
 };
 
 const WARNINGS = {
-  order:
-    'is below another decorator that wraps the method. If that is @Transactional or the like, the lock is released before the commit; put the lock first, above all such decorators',
-  transaction:
-    'was called inside a database transaction, so its lock is released before the commit, unless it commits a transaction of its own; take the lock first, and begin the transaction inside it',
   override: 'without its lock; decorate the override too',
   stream: 'returned a stream, which is read after its lock is released; read it in the method if that needs the lock',
 } as const;
 
 const KNOWN_OPTIONS: Rules<LockedOptions> = {
+  fence: optional(
+    'a pg pool, a TypeORM DataSource or an injection token',
+    (value) => isToken(value) || isDatabase(value),
+  ),
   mode: CHECKED_LATER,
   permits: CHECKED_LATER,
   weight: CHECKED_LATER,
@@ -61,8 +70,8 @@ const KNOWN_OPTIONS: Rules<LockedOptions> = {
 };
 
 /**
- * Holds a lock during each call of an async method. `currentLock()` returns its signal and fencing token. Put it above
- * `@Transactional()`, so that the lock is held until the commit.
+ * Holds a lock during each call of an async method. `currentLock()` returns its signal and fencing token. If the method runs
+ * in a transaction of its caller, of another decorator or of an interceptor, the lock is held until that transaction has ended.
  * @param name a fixed name, or a function of the arguments such as ``(id: number) => `orders/${id}` ``. A list of names is locked together.
  */
 export function Locked(name: Names | FromArguments<Names>, given: LockedOptions = {}): MethodDecorator {
@@ -79,11 +88,6 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
     const namesOf = namer(name, label);
     declareLocks(target, name);
     const { owner = label } = given;
-    const checkOrder = ({ warnOnce }: LatchkeyRuntime): boolean => {
-      const isFirst = isOutermost(wrapper, target, key);
-      if (!isFirst) warnOnce(`@Locked on ${label} ${WARNINGS.order}`);
-      return isFirst;
-    };
     const around: Around = async ({ runtime, args, proceed }) => {
       const acquire = {
         owner,
@@ -94,14 +98,10 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
         ...(isHoldingLock() ? {} : runtime.waitLimit(waitMs)),
       };
       let hasRun = false;
-      const work = (held: HeldLock): Promise<unknown> => {
+      const work = (held: FencedContext): Promise<unknown> => {
         hasRun = true;
         // A leader's or a job's function has a frame too, but no lock that this call could have taken.
-        const frames = enclosingFrames().filter(({ entry }) => entry !== null);
-        const own = frames.at(-1);
-        const isReentered = frames.some((frame) => frame !== own && frame.entry === own?.entry);
-        if (!isReentered && checkOrder(runtime) && isInTransaction(runtime.transactionSources, args))
-          runtime.warnOnce(`${label} ${WARNINGS.transaction}`);
+        const own = enclosingFrames().findLast(({ entry }) => entry !== null);
         if (own === undefined) return proceed(held);
         return proceed(held, () => own.entry !== null && enclosingFrames().includes(own)).catch((error: unknown) => {
           // Node wraps the reason of an aborted signal, which would hide it from exception filters.
@@ -109,10 +109,22 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
           throw errorName === 'AbortError' && held.signal.aborted && cause === held.signal.reason ? cause : error;
         });
       };
-      const handle = handleOf(runtime.client, namesOf(args), options);
-      const result = await runtime.work.track(label, handle.run(work, acquire)).catch((error: unknown) => {
-        throw hasRun ? error : namingLock(error, runtime, handle);
-      });
+      const names = namesOf(args);
+      const transactions = new CallTransactions(runtime.transactionSources, args);
+      const database = fenceOf(runtime, options, label);
+      // A second connection would wait for the caller's rows, or for a pool that the waiting callers have emptied.
+      const fence = database && (transactions.runnerOf(database) ?? database);
+      const run = (outlast: Outlast, isShared: boolean): Promise<unknown> => {
+        const handle = handleOf(runtime.client, names, isShared ? { ...options, reentrant: true } : options, fence);
+        const running = handle.run((held) => outlast(held.lock, () => work(held)), acquire);
+        return runtime.work.track(label, running).catch((error: unknown) => {
+          throw hasRun ? error : namingLock(error, runtime, handle);
+        });
+      };
+      // Holders that overlap anyway protect no write.
+      const result = await (options.mode === 'read' || (options.permits ?? 1) > 1
+        ? run((_lock, method) => method(), false)
+        : runOutlasting({ label, names: [names].flat(), waitMs, transactions, outer: outerEnclosure(wrapper) }, run));
       if (!hasRun)
         throw new Error(`${label} did not run, because Latchkey is a mock; import LatchkeyTestingModule instead`);
       if (isUnreadStream(result)) runtime.warnOnce(`${label} ${WARNINGS.stream}`);
@@ -121,8 +133,9 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
     const wrapper = wrapMethod({ target, key, descriptor }, around, (runtime, instance) => {
       if (isReplaced(instance, target, key))
         runtime.warnOnce(`${labelOf(instance, key)} overrides ${label} ${WARNINGS.override}`);
-      else checkOrder(runtime);
+      fenceOf(runtime, options, label);
     });
+    outlastDecorators(wrapper, target, key);
   };
 }
 
@@ -148,22 +161,44 @@ function namingLock(error: unknown, { stopping }: LatchkeyRuntime, handle: Pick<
   return stopping.aborted && error === stopping.reason ? shuttingDown(handle.name) : error;
 }
 
-function handleOf(client: Latchkey, names: Names, options: LockedOptions): Pick<LockHandle, 'run' | 'name'> {
+const isToken = (value: unknown): value is InjectionToken => ['string', 'symbol', 'function'].includes(typeof value);
+
+function fenceOf({ moduleRef }: LatchkeyRuntime, { fence }: LockedOptions, label: string): SqlRunner | undefined {
+  if (!isToken(fence)) return fence;
+  const problem = `on ${label} is the token ${typeof fence === 'function' ? fence.name : String(fence)}, which`;
+  let provider: unknown;
+  try {
+    provider = moduleRef.get(fence, { strict: false });
+  } catch {
+    throw invalid('fence', `${problem} no module provides as a singleton`);
+  }
+  if (isDatabase(provider)) return provider;
+  throw invalid('fence', `${problem} provides neither a pg pool nor a TypeORM DataSource`);
+}
+
+function handleOf(
+  client: Latchkey,
+  names: Names,
+  options: LockedOptions,
+  fence: SqlRunner | undefined,
+): Pick<LockHandle, 'run' | 'name'> {
   const { mode, permits, reentrant, lockDelayMs, deadlockTimeoutMs } = options;
   const common = { reentrant, lockDelayMs, deadlockTimeoutMs };
   if (typeof names !== 'string') {
     if (!Array.isArray(names)) throw invalid('name', 'function must return a string or a list of strings');
     checkKind(true, options);
-    return client.lockAll(names, common);
+    return client.lockAll(names, { ...common, fence });
   }
   if (permits !== undefined) return client.semaphore(names, { ...common, permits });
-  return mode === 'read' ? client.rwLock(names, common).read() : client.lock(names, common);
+  return mode === 'read' ? client.rwLock(names, common).read() : client.lock(names, { ...common, fence });
 }
 
-function checkKind(isList: boolean, { mode, permits, weight }: LockedOptions): void {
+function checkKind(isList: boolean, { mode, permits, weight, fence }: LockedOptions): void {
   if (mode !== undefined && mode !== 'read' && mode !== 'write') throw invalid('mode', "must be 'read' or 'write'");
   if (mode !== undefined && permits !== undefined) throw invalid('mode', 'cannot be combined with permits');
   if (weight !== undefined && permits === undefined) throw invalid('weight', 'needs permits');
+  if (fence !== undefined && (mode === 'read' || permits !== undefined))
+    throw invalid('fence', 'needs an exclusive lock, because readers and the holders of permits overlap');
   if (isList && (mode === 'read' || permits !== undefined))
     throw invalid('name', 'can be a list only for exclusive locks');
 }

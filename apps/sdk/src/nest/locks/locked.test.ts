@@ -5,7 +5,7 @@ import { Test } from '@nestjs/testing';
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { Latchkey, LockHeldError, SessionLostError } from '../../index.js';
-import { CurrentLock, currentLock, LatchkeyModule, LeaderOnly, Locked, type HeldLock } from '../index.js';
+import { CurrentLock, currentLock, LatchkeyModule, Locked, type HeldLock } from '../index.js';
 import { cluster, Gate, logged, startReplica, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
@@ -138,21 +138,6 @@ describe('@Locked', () => {
 });
 
 describe('a lock that may end before its work', () => {
-  const ORDER = 'is below another decorator';
-
-  it('is reported at the start if a foreign decorator encloses it', async () => {
-    class Accounts {
-      @Traced @Locked('a') async wrapped() {}
-      @Locked('a') @Traced @Locked('b') async between() {}
-      @LeaderOnly('a', { autoStart: false }) @Locked('a') @Locked('b') @Traced async fine() {}
-    }
-    const accounts = (await startReplica({ providers: [Accounts, Orders] })).get(Accounts);
-    const expected = ['wrapped', 'between'].map((key) => expect.stringContaining(`Accounts.${key} ${ORDER}`));
-    expect(logged).toEqual(expected);
-    await Promise.all([accounts.wrapped(), accounts.between(), accounts.fine()]);
-    expect(logged).toEqual(expected);
-  });
-
   it('is reported for an override that takes no lock', async () => {
     class Unlocked extends Orders {
       override async held() {
@@ -173,21 +158,6 @@ describe('a lock that may end before its work', () => {
     expect(logged).toEqual([]);
     await orders.update(1, () => new StreamableFile(Readable.from(['later'])));
     expect(logged).toEqual([expect.stringContaining('Orders.update returned a stream')]);
-  });
-
-  it('is reported for a transaction in an options object', async () => {
-    await (await startOrders()).merge({ from: 1, to: 2, manager: { isTransactionActive: true } } as never, token);
-    expect(logged).toEqual([expect.stringContaining('Orders.merge was called inside a database transaction')]);
-  });
-
-  it('is reported once if its caller passes an open transaction, unless an outer call holds the lock', async () => {
-    const orders = await startOrders();
-    const manager = (isTransactionActive: boolean) => Object.assign(() => 1, { queryRunner: { isTransactionActive } });
-    await orders.update(1, manager(false));
-    await orders.update(1, () => orders.update(1, manager(true)));
-    expect(logged).toEqual([]);
-    for (const id of [1, 2]) await orders.update(id, manager(true));
-    expect(logged).toEqual([expect.stringContaining('Orders.update was called inside a database transaction')]);
   });
 });
 

@@ -1,0 +1,44 @@
+import type { Frame } from '../../locks/call-chain.js';
+import type { Lock } from '../../locks/lock.js';
+import { Turns } from '../../waiting/turns.js';
+
+/** A lock whose method has ended. */
+export type KeptLock = {
+  readonly names: readonly string[];
+  readonly lock: Lock;
+  readonly frame: Frame;
+  /** Settles like the lock's `run`, after the release. */
+  readonly finished: () => Promise<unknown>;
+};
+
+/** Something around a `@Locked` call that commits after it: a transaction, or a decorator or interceptor that may have one. */
+export class Enclosure {
+  /** Its calls share its locks, so they must take turns by name themselves. */
+  readonly turns: Turns = new Turns();
+  readonly kept: KeptLock[] = [];
+  #onEnded = (): void => undefined;
+  readonly #ended = new Promise<void>((resolve) => (this.#onEnded = resolve));
+  isOpen = true;
+
+  constructor(private readonly cleanUp: () => void = () => undefined) {}
+
+  /** Resolves when the lock may be released. */
+  keep(kept: KeptLock): Promise<void> {
+    this.kept.push(kept);
+    return this.#ended;
+  }
+
+  /** @throws if one of its locks was lost */
+  assertHeld(): void {
+    for (const { lock } of this.kept) if (lock.remainingMs === 0) lock.assertHeld();
+  }
+
+  /** Releases its locks, and returns the errors of their calls. */
+  async end(): Promise<readonly unknown[]> {
+    if (this.isOpen) this.cleanUp();
+    this.isOpen = false;
+    this.#onEnded();
+    const outcomes = await Promise.allSettled(this.kept.map(({ finished }) => finished()));
+    return outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
+  }
+}
