@@ -6,7 +6,6 @@ import type { InstanceInfo } from './instance.js';
  * - `STILL_REJECTED`: an instance rejects stored settings that the request names and leaves as they are.
  * - `UNUSED`: no instance's validator declares or keeps the key.
  * - `DEFAULTED`: after a deletion, or for an invalid value, an instance falls back to a default.
- * - `MASKED`: an instance would get the mask in place of a new secret.
  * - `NO_EFFECT`: no instance's value changes.
  * - `FILE`: an imported file has valid text that is probably a mistake.
  */
@@ -16,7 +15,6 @@ export const WARNING_CODES = [
   'STILL_REJECTED',
   'UNUSED',
   'DEFAULTED',
-  'MASKED',
   'NO_EFFECT',
   'FILE',
 ] as const;
@@ -71,7 +69,7 @@ export type InstanceVerdict = Pick<InstanceInfo, 'name' | 'host' | 'pid'> & {
   readonly unused: readonly string[];
   /** Paths for which it falls back to a default, because they are removed or invalid. */
   readonly defaulted: readonly string[];
-  /** New secrets that it would get as `********`, because it reads without `reveal`. */
+  /** Empty. The CLI of 1.0 reads it. */
   readonly masked: readonly string[];
 };
 

@@ -57,6 +57,15 @@ it('is listed as an instance, rejects a bad setting and tries a good one as a ca
   expect((await config.get('limits/max'))?.value).toBe(1);
 });
 
+it('counts as rejecting a secret that it would get as the mask', async () => {
+  const config = other.config('masks');
+  await config.set('db/password', 'correct-horse');
+  using live = await client.config('masks').live<{ password: string }>('db');
+  const check = await config.rollout([{ key: 'db/password', value: 'new', secret: true }], { stages: [] });
+  await expect(check.done()).rejects.toThrow('deploy it with reveal: true');
+  expect(live.value.password).toBe('correct-horse');
+});
+
 it('runs both branches of a transaction', async () => {
   const create = (): Promise<unknown> =>
     client.kv

@@ -49,12 +49,12 @@ describe('under a schema', () => {
 
   it.each<[string, object, object, object?, ConfigImportOptions?]>([
     ['flags/a other/x', { 'flags/': flagSchema }, { flags: { a: OFF }, other: { x: 1 } }],
-    ['flags/a', { flags: flagSchema }, { flags: { a: OFF }, other: '<latchkey:secret>' }],
+    ['flags/a', { flags: flagSchema }, { flags: { a: OFF } }],
     ['flags', { flags: { type: 'object' } }, { flags: { a: OFF } }],
     ['flags/a', { flags: { type: 'object' } }, { flags: { a: OFF } }, {}, { prefix: 'flags/' }],
     ['flags/a flags/b', { '': { type: 'object' } }, { flags: { a: OFF } }, { 'flags/b': OFF }],
     ['a a/b', { '': flagSchema }, { a: OFF }, { 'a/b': OFF }],
-    ['team/a', { '': flagSchema }, { team: { a: OFF, hidden: '<latchkey:secret>' } }],
+    ['team/a', { '': flagSchema }, { team: { a: OFF } }],
     ['a b', { '': { oneOf: [{ type: 'boolean' }, { type: 'object', required: ['state'] }] } }, { a: OFF, b: true }],
     ['db', { db: { required: ['host'] } }, { db: DB }],
     ['db/host db/port', { db: { required: ['host'] } }, { db: DB }, { 'db/host': 'b' }],

@@ -27,6 +27,7 @@ async function provokeErrors(latchkey: Latchkey, url: string): Promise<unknown[]
     config.set('password', PLAIN),
     config.apply([{ key: 'password', value: PLAIN }]),
     latchkey.kv.put('config/app/password', PLAIN),
+    config.import(`password: ${PLAIN}3`, { format: 'yaml' }),
     config.import(`password: !${PLAIN}`, { format: 'yaml' }),
     config.import(`password: *${PLAIN}`, { format: 'yaml' }),
     config.import(`password = ${PLAIN}`, { format: 'toml' }),
@@ -59,7 +60,8 @@ async function searchEverywhere(storage: 'postgres' | 'embedded'): Promise<void>
     { value: { [PLAIN]: PLAIN }, ...SECRET },
     { 'idempotency-key': 'a' },
   );
-  const imported = await config.import(`host=${CONTROL}\npassword=${PLAIN}2`, { format: 'env' });
+  await config.import(`host=${CONTROL}`, { format: 'env' });
+  const imported = await config.import(`password=${PLAIN}2`, { format: 'env', ...SECRET });
   await config.import(`token=${PLAIN}`, { format: 'env', ...SECRET });
   const live = await config.live('', { reveal: true, lastKnownGoodFile: join(folder, 'app.json') });
   expect(live.value).toMatchObject({ password: `${PLAIN}2`, token: PLAIN, object: { [PLAIN]: PLAIN } });

@@ -10,9 +10,9 @@ export function mergedVerdicts(verdicts: readonly InstanceVerdict[]): readonly I
   const byLease = new Map<string, InstanceVerdict>();
   for (const verdict of verdicts) {
     const known = byLease.get(verdict.lease) ?? verdict;
-    const all = (list: 'unused' | 'defaulted' | 'masked'): string[] => [...new Set([...known[list], ...verdict[list]])];
+    const all = (list: 'unused' | 'defaulted'): string[] => [...new Set([...known[list], ...verdict[list]])];
     const worst = VERDICTS.indexOf(verdict.verdict) < VERDICTS.indexOf(known.verdict) ? verdict : known;
-    byLease.set(verdict.lease, { ...worst, unused: all('unused'), defaulted: all('defaulted'), masked: all('masked') });
+    byLease.set(verdict.lease, { ...worst, unused: all('unused'), defaulted: all('defaulted') });
   }
   return [...byLease.values()];
 }

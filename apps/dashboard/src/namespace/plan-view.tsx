@@ -82,9 +82,8 @@ function Service({
   readonly instances: readonly InstanceVerdict[];
 }): ReactNode {
   const findings = new Set(
-    instances.flatMap(({ verdict, host, pid, reason, defaulted, unused, masked }) => [
+    instances.flatMap(({ verdict, host, pid, reason, defaulted, unused }) => [
       ...(verdict === 'silent' ? [`No answer from ${host}, pid ${pid}`] : reason === null ? [] : [reason]),
-      ...masked.map((key) => `${key} arrives masked, because the service does not reveal secrets`),
       ...defaulted.map((key) => `${key} falls back to the service's default`),
       ...unused.map((key) => `${key} is not declared by the service`),
     ]),
@@ -100,7 +99,7 @@ function Service({
           const share = length === instances.length ? '' : `${formatCount(length)} `;
           const isWarned =
             tone === 'good' &&
-            instances.some((each) => each.unused.length + each.defaulted.length + each.masked.length > 0);
+            instances.some((each) => each.unused.length + each.defaulted.length > 0);
           return (
             length > 0 && (
               <Tag key={verdict} tone={isWarned ? 'warn' : tone}>

@@ -98,7 +98,7 @@ export const InstanceVerdict = z.object({
   reason: z.string().nullable(),
   unused: z.array(key).describe('Written, but neither declared nor kept by its validator.'),
   defaulted: z.array(key).describe('Removed or invalid, and replaced by a default.'),
-  masked: z.array(key).describe('New secrets that it would get as a mask.'),
+  masked: z.array(key).describe('Always empty.'),
 });
 const warnings = z.array(SettingWarning);
 const instances = z.array(InstanceVerdict).describe('Of a plan: every instance that reads the namespace.');

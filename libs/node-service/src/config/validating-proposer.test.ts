@@ -215,13 +215,6 @@ describe('plain text in place of a secret', () => {
   });
 });
 
-it('answers a put that had to be split around a secret as the put that it was', async () => {
-  const { outcomesOf, log } = world();
-  await outcomesOf([set('db/password', 'hidden', { secret: true })]);
-  const outcomes = await outcomesOf([put(`${APP}db`, '{"host":"h","password":"new"}')]);
-  expect([log.proposed.at(-1)?.type, outcomes[0]?.type]).toEqual(['transaction', 'put']);
-});
-
 it('reports why a change that only deletes must stay out of the log', async () => {
   const { secrets, codesOf } = world();
   vi.spyOn(secrets, 'prepare').mockReturnValue([wireError('TOO_LARGE', 'too much')]);

@@ -22,6 +22,7 @@ import { configStatus } from './reader-status.js';
 import { rolloutCommandOf } from './start-rollout.js';
 import { rolloutStatus, rolloutSummary } from './wire-rollout.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
+import { rejectingMasks } from '../secrets/masked-readers.js';
 
 const ownsLease = ({ lease }: { readonly lease: string }): readonly Need[] => [leaseNeed(leaseId(lease))];
 const readsPrefix = (prefix: string): Need => ({ permission: 'read', range: prefixRange(prefix) });
@@ -102,14 +103,15 @@ export const ROLLOUT_HANDLERS = {
     },
   },
   rolloutReport: {
-    toCommand: ({ lease, id, verdict, reason = '', readers, isCut = false, ...found }) => {
+    toCommand: (answer) => {
+      const { lease, id, verdict, reason = '', readers, isCut = false, ...found } = rejectingMasks(answer);
       const report = { leaseId: leaseId(lease), id, verdict, reason: bytesOfText(reason) };
-      if (readers === undefined) return { ...report, type: 'rolloutReport' };
+      if (readers === undefined || verdict !== answer.verdict) return { ...report, type: 'rolloutReport' };
       const paths = (list: readonly string[] = []): readonly string[] => list.map(bytesOfText);
       const findings = {
         unused: paths(found.unused),
         defaulted: paths(found.defaulted),
-        masked: paths(found.masked),
+        masked: [],
         isCut,
       };
       return { ...report, type: 'rolloutAnswer', readerIds: readers, findings };

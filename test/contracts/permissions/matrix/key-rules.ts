@@ -46,7 +46,8 @@ export function keyRules({ name, revision }: Scene): readonly Rule[] {
       rule(
         [`write ${resource}`],
         binary({ op: 'put', key, value }),
-        binary({ op: 'delete', range: { prefix } }),
+        // The deletion of a range must not include a secret.
+        binary({ op: 'delete', range: { prefix: resource === 'config' ? `${prefix}x` : prefix } }),
         binary({ op: 'delete', range }),
         buried({ op: 'put', key, value }),
         http(`PUT /v1/kv/{${key}}`, { value: '1' }),

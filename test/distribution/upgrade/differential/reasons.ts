@@ -24,12 +24,12 @@ const SECRET_REASONS: readonly Reason[] = [
   },
   {
     why: 'a revealed export lists its secrets',
-    matches: ({ outcomes }) => says(outcomes.newer.result, /latchkey:secrets/),
+    matches: ({ call, outcomes }) => says(outcomes.newer.result, /latchkey:secrets/) || says(call, /import.*export.*"reveal":true/),
   },
   {
     why: 'the plain past of a secret is encrypted',
     matches: ({ call, outcomes: { newer }, program }) =>
-      says(call, /history|diff|revision/i) &&
+      says(call, /history|diff|revision|finalState/i) &&
       says(program, /secret/) &&
       says(newer.result, /"secret":true|\*{8}|<ciphertext>/),
   },

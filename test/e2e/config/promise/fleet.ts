@@ -52,6 +52,10 @@ export class Fleet {
     this.services = { orders: draw('orders'), edge: draw('edge'), billing: draw('billing') };
   }
 
+  get registered(): readonly Reader[] {
+    return Object.values(this.services).flatMap(({ instances }) => instances.flatMap(({ readers }) => readers));
+  }
+
   /** Without those of a revoked service, whose processes keep running. */
   get readers(): readonly Reader[] {
     return Object.values(this.services).flatMap(({ credential, instances }) =>

@@ -140,12 +140,6 @@ const CAUSES: Record<Exclude<ConfigWarning['code'], 'ROLLOUT_RUNNING'>, Cause> =
   // A masked object has no leaves, but is lost all the same.
   DEFAULTED: (change, readers) =>
     readers.some((each) => [each, { ...each, reveal: true }].some((code) => defaultedLeaves(code, change).length > 0)),
-  MASKED: ({ namespace, intent, after }, readers) =>
-    [...intent.writes.keys()].some(
-      (key) =>
-        after[namespace].get(key)?.secret === true &&
-        readers.some((each) => !each.reveal && reads(each, namespace, key)),
-    ),
   NO_EFFECT: ({ before, after }, readers) =>
     readers.every(
       (each) => canonical(usedOf(each, inputOf(each, before))) === canonical(usedOf(each, inputOf(each, after))),

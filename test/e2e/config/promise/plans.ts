@@ -8,7 +8,7 @@ import { check } from './violation.js';
 import type { World } from './world.js';
 import { shownSides } from './secrets.js';
 
-const OF_INSTANCES: ReadonlySet<string> = new Set(['UNUSED', 'DEFAULTED', 'MASKED', 'NO_EFFECT']);
+const OF_INSTANCES: ReadonlySet<string> = new Set(['UNUSED', 'DEFAULTED', 'NO_EFFECT']);
 
 export const describeWarning = ({ code, keys }: ConfigWarning): string => `${code} ${keys.join(', ')}`;
 
@@ -52,7 +52,7 @@ function checkChanges(
   { namespace, intent, before, after, changed }: Change,
 ): void {
   const listed = changes.map(({ key }) => key);
-  const layers = fleet.readers
+  const layers = fleet.registered
     .flatMap(({ namespaces }) => (namespaces.includes(namespace) ? namespaces : []))
     .flatMap((layer) => (layer === namespace ? [] : [before[layer]]));
   const sidesOf = (key: string): string =>

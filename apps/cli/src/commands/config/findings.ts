@@ -6,7 +6,7 @@ import type { Written } from './written.js';
 /** The write may be a kill switch, so an instance that hangs holds it up no longer than this. */
 const HEAD_START_MS = 500;
 /** The write itself gives the node's warnings. `NO_EFFECT` is left out, because a pipeline that is run again would get it. */
-const CODES: readonly ConfigWarning['code'][] = ['UNUSED', 'DEFAULTED', 'MASKED'];
+const CODES: readonly ConfigWarning['code'][] = ['UNUSED', 'DEFAULTED'];
 const TOO_LATE = 'an instance did not answer in time';
 
 /** What the instances make of a change. `problem` says why that is not known. */

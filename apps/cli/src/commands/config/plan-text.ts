@@ -83,8 +83,8 @@ export function serviceLines(
 ): readonly Line[] {
   const groups = new Map<string, InstanceVerdict[]>();
   for (const instance of plan.instances) {
-    const { name, verdict, reason, unused, defaulted, masked } = instance;
-    const group = JSON.stringify([name, verdict, reason, unused, defaulted, masked]);
+    const { name, verdict, reason, unused, defaulted } = instance;
+    const group = JSON.stringify([name, verdict, reason, unused, defaulted]);
     if (groups.get(group)?.push(instance) === undefined) groups.set(group, [instance]);
   }
   const order = Object.keys(VERDICTS);
@@ -123,7 +123,6 @@ function groupLines(
   if (first === undefined) return [];
   const { name, verdict, reason } = first;
   const notes = [
-    ...first.masked.map((key) => [key, 'arrives as ********, because the service does not reveal secrets'] as const),
     ...first.defaulted.map((key) => [key, "falls back to the service's default"] as const),
     ...first.unused
       .filter((key) => unusedByAll.includes(key))

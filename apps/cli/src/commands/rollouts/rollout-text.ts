@@ -21,7 +21,7 @@ export function firstOf(names: readonly string[], total: number = names.length):
 export function acceptedText(count: number, warnings: readonly ConfigWarning[]): string {
   const fleet = counted(count, 'instance');
   const codes = [...new Set(warnings.map(({ code }) => code))];
-  if (codes.some((code) => ['SHADOWED', 'UNUSED', 'MASKED', 'STILL_REJECTED', 'NO_EFFECT'].includes(code)))
+  if (codes.some((code) => ['SHADOWED', 'UNUSED', 'STILL_REJECTED', 'NO_EFFECT'].includes(code)))
     return `seen by ${fleet}, but not in full effect (${codes.join(', ')})`;
   return `accepted by ${fleet}${codes.length === 0 ? '' : ` with warnings (${codes.join(', ')})`}`;
 }

@@ -197,6 +197,8 @@ export class Hooks<Value extends object> {
     try {
       return await this.#enter(() => hook(hookTimeoutMs));
     } catch (cause) {
+      // Our own words, which name the step.
+      if (hasCode(cause, 'SECRET_UNAVAILABLE')) throw new HookError(`${name} failed: ${messageOf(cause)}`, { cause });
       const code = [cause, Object(cause).cause]
         .map((each) => Object(each).code)
         .find((each) => typeof each === 'string' && SYSTEM_CODE.test(each));

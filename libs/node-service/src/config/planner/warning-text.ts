@@ -35,11 +35,6 @@ export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWar
       (named) => `an instance falls back to its default for ${named}; give it a valid value, unless that is intended`,
     ),
     ...warningAbout(
-      'MASKED',
-      findings.masked.map(textOfBytes),
-      (named) => `an instance would get ******** for ${named}; deploy it with reveal: true first`,
-    ),
-    ...warningAbout(
       'NO_EFFECT',
       findings.hasNoEffect ? keys.map(textOfBytes) : [],
       (named) => `no instance's value changes with ${named}; check the keys and layers, unless that is intended`,
