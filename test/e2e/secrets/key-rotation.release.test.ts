@@ -54,7 +54,7 @@ it('rotates the key node by node while an application follows its secrets', asyn
     { value: SECRET_MASK, revealError: expect.stringContaining('does not have the encryption key "old"') },
     { value: 1, comment: 're-encrypted with key new' },
   ]);
-  await expect(config.rollbackAll({ toRevision: revision })).rejects.toMatchObject({
+  await expect(config.rollback('k1', { toRevision: revision })).rejects.toMatchObject({
     details: { reason: 'unknownKey' },
   });
   expect((await secrets('status')).stdout).toMatch(/old +0 +1100 +- +missing/);

@@ -64,12 +64,12 @@ it.each([
     expect((await run(stage, line)).includes(`hides the newer edit of base/${key}`)).toBe(isHidden);
 });
 
-it('says that a secret becomes plain text', async () => {
+it('leaves a secret that it does not name', async () => {
   await using stage = newStage();
   await stage.config('base').set('key', 'dev');
   await stage.config('base').set('key', 'real', { secret: true });
-  const notice = 'key: changes from a secret to plain text';
-  for (const line of ['undo base --dry-run', 'undo base --all']) expect(await run(stage, line)).toContain(notice);
+  for (const line of ['undo base --dry-run', 'undo base --all'])
+    expect(await exitsWith(2, stage.command(line, ['base']))).toContain('includes the secret base/key');
 });
 
 it('does not advise dropping a later sync or undo as if it were a hand edit', async () => {
