@@ -55,8 +55,13 @@ export class Model {
   private async *play(step: Step): AsyncGenerator<Violation> {
     if (step.type === 'commit') yield* this.commit(step);
     else if ('key' in step) await this.editByHand(step);
-    else if (step.type === 'purge') await this.stage.config(step.namespace).purgeHistory().catch((error: unknown) => {
- if (Object(error).code !== 'NOT_FOUND') throw error; });
+    else if (step.type === 'purge')
+      await this.stage
+        .config(step.namespace)
+        .purgeHistory()
+        .catch((error: unknown) => {
+          if (Object(error).code !== 'NOT_FOUND') throw error;
+        });
     else await this.stage.config(step.namespace).setRetention({ versions: 1 });
   }
 

@@ -97,9 +97,7 @@ function Service({
         {VERDICTS.map(([verdict, tone, text]) => {
           const { length } = instances.filter((instance) => instance.verdict === verdict);
           const share = length === instances.length ? '' : `${formatCount(length)} `;
-          const isWarned =
-            tone === 'good' &&
-            instances.some((each) => each.unused.length + each.defaulted.length > 0);
+          const isWarned = tone === 'good' && instances.some((each) => each.unused.length + each.defaulted.length > 0);
           return (
             length > 0 && (
               <Tag key={verdict} tone={isWarned ? 'warn' : tone}>

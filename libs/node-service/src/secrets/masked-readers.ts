@@ -4,4 +4,8 @@ import type { RequestOf } from '@latchkey/contracts';
 export const rejectingMasks = <Answer extends Omit<RequestOf<'rolloutReport'>, 'lease'>>(answer: Answer): Answer =>
   (answer.masked ?? []).length === 0
     ? answer
-    : { ...answer, verdict: 'rejected', reason: 'it would get ******** for a secret; deploy it with reveal: true first' };
+    : {
+        ...answer,
+        verdict: 'rejected',
+        reason: 'it would get ******** for a secret; deploy it with reveal: true first',
+      };

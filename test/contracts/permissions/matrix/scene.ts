@@ -38,14 +38,15 @@ export async function resultOf(fronts: Fronts, request: ClientRequest): Promise<
 /** Restores what the previous call may have removed. */
 export async function arrange(admin: Fronts, names: Omit<Scene, 'revision' | 'fencingToken'>): Promise<Scene> {
   const { name, lease } = names;
-  const changes = [
-    { key: 'x', value: Buffer.from('0'), secret: false },
-    { key: 'password', value: Buffer.from(`"${SECRET}"`), secret: true },
-  ];
+  const changes = [{ key: 'x', value: Buffer.from('0'), secret: false }];
+  // In a change of its own, because an undo refuses one that includes a secret.
+  const secrets = [{ key: 'password', value: Buffer.from(`"${SECRET}"`), secret: true }];
   const results = await Promise.all([
     resultOf(admin, { op: 'acquire', space: 'locks', name, lease, waitMs: 0 }),
     resultOf(admin, { op: 'acquire', space: 'elections', name, lease, waitMs: 0 }),
-    resultOf(admin, { op: 'configChange', namespace: name, changes }),
+    resultOf(admin, { op: 'configChange', namespace: name, changes: secrets }).then(() =>
+      resultOf(admin, { op: 'configChange', namespace: name, changes }),
+    ),
   ]);
   const revision = Math.max(...results.map((result) => result.revision));
   return { ...names, fencingToken: results[0].fencingToken, revision };

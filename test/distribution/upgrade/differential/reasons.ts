@@ -24,7 +24,8 @@ const SECRET_REASONS: readonly Reason[] = [
   },
   {
     why: 'a revealed export lists its secrets',
-    matches: ({ call, outcomes }) => says(outcomes.newer.result, /latchkey:secrets/) || says(call, /import.*export.*"reveal":true/),
+    matches: ({ call, outcomes }) =>
+      says(outcomes.newer.result, /latchkey:secrets/) || says(call, /import.*export.*"reveal":true/),
   },
   {
     why: 'the plain past of a secret is encrypted',
