@@ -217,6 +217,7 @@ export class ClientCore {
   stop(): void {
     if (this.closing.aborted) return;
     this.#closing.abort(new ClientClosedError());
+    this.#connection.survey?.stop();
     this.queues.stop();
     this.#stopFollowing();
   }

@@ -1,5 +1,6 @@
 // Two laws, for generated programs: a living process never frees a lock under its running function, unless the program set that
 // limit; and if a call resolves, its work was done under its lock.
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { startCluster } from '../../../../libs/testing/src/in-process-cluster.js';
@@ -91,6 +92,8 @@ it('keeps a lock until its function ends, and resolves no call whose signal abor
           ending = track<unknown>(ended);
           await ended;
         }
+        // An abort within the few microtasks after the return would count as before it.
+        await setImmediate();
         Object.assign(seen, { state: 'ended', wasAborted: signal.aborted });
         return name;
       };

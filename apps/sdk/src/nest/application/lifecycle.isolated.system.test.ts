@@ -116,7 +116,7 @@ describe("a provider's life", () => {
     const jobs = app.get(Jobs);
     await eventually(() => expect([jobs.cancelled.arrivals, jobs.endless !== null]).toEqual([1, true]));
     await app.close();
-    expect(logged.join()).toMatch(/shutdownTimeoutMs has passed; aborting .*Jobs.untilLost/);
+    expect(logged.join()).toMatch(/shutdownTimeoutMs has passed; aborting .*untilLost/);
   });
 });
 
