@@ -34,6 +34,7 @@ export const INTENDED_BREAKS: readonly IntendedBreak[] = [
     ],
   },
   { surface: 'sdk', changelog: '`onSlowInflow`', reported: [/\.onSlowInflow: removed$/] },
+  { surface: 'sdk', changelog: '`RunOnceResult`', reported: [/\.runOnce\b/] },
 ];
 
 /** Returns a line for each break that the list lacks, and for each item of the list that matches no break. */
