@@ -24,7 +24,7 @@ export const FENCE_SAFETY_MUTANTS = [
   {
     id: 'fence-takes-callback-without-parameter',
     breaks: 'a callback writes through the pool, outside the fenced transaction',
-    file: `${FENCING}/fence-guard.ts`,
+    file: `${FENCING}/fenced-transaction.ts`,
     find: 'write.length === 0',
     replace: 'false',
     tests: only('fenced-write.isolated', 'declares no parameter'),

@@ -120,7 +120,8 @@ describe.each(POOLS)('a lock with %s as its fence', (_, source) => {
               await at('before writing');
               await sql.query('UPDATE account SET balance = $1', [read + 10]);
               await at('after writing');
-              if (hangs === 'in a statement') await Promise.all([sql.query('SELECT pg_sleep(600)'), hung.open()]);
+              if (hangs === 'in a statement')
+                await Promise.all([sql.query('SELECT pg_sleep(600)'), Promise.resolve().then(hung.open)]);
             };
             const start = () =>
               form === 'transaction' ? transaction(write) : fencedWrite(pool, fence(fencingToken, 'account'), write);

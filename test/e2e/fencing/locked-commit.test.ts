@@ -127,7 +127,8 @@ describe('all of eight deposits count', () => {
         return deposit(current());
       }
     }
-    const intercept = (_context: ExecutionContext, next: CallHandler) => from(inPg(() => lastValueFrom(next.handle())));
+    const intercept = (_context: ExecutionContext, next: CallHandler) =>
+      from(inPg((): Promise<unknown> => lastValueFrom<unknown>(next.handle())));
     const module = await Test.createTestingModule({
       imports: [LatchkeyModule.forRoot(cluster.connectOptions)],
       controllers: [Deposits],
@@ -136,9 +137,8 @@ describe('all of eight deposits count', () => {
     const app = module.createNestApplication();
     await app.listen(0, '127.0.0.1');
     const url = await app.getUrl();
-    const statuses = await eightTimes(async () => (await fetch(url, { method: 'POST' })).status).finally(() =>
-      app.close(),
-    );
+    const statuses = await eightTimes(async () => (await fetch(url, { method: 'POST' })).status);
+    await app.close();
     expect([new Set(statuses), await balance()]).toEqual([new Set([201]), 8]);
   });
 });

@@ -207,7 +207,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
     return this.#ask(request, chain);
   }
 
-  #limit<Result>(running: Promise<Result>, maxHoldMs: number, lock: Lock, work: Work): Promise<Result> {
+  #limit<Result>(running: Promise<Result>, maxHoldMs: number, lock: Lock<Client>, work: Work): Promise<Result> {
     return untilLimit(running, this.queues.newLimit(maxHoldMs), () => {
       work.isOverdue = true;
       return lossOf(lock) ?? null;

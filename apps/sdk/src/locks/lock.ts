@@ -5,7 +5,7 @@ import type { HeldEntry } from './held-entry.js';
 import type { HoldLimit } from './hold-limit.js';
 
 /** What ended the hold before its `Lock` was released. Null while it is held, and undefined if it was released in time. */
-export let lossOf: (lock: Lock) => Error | null | undefined;
+export let lossOf: (lock: Lock<unknown>) => Error | null | undefined;
 
 /** A lock that is held, until `release()`, the end of `await using`, the loss of the session, `maxHoldMs`, or a forced release. */
 export class Lock<Client = SqlRunner> implements AsyncDisposable {
