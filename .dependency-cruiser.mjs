@@ -206,7 +206,7 @@ export default {
     mayImportOnly(
       'config-schemas',
       '^libs/config/src/schemas/',
-      ['libs/config/src/schemas/', ...npm('ajv', 're2js')],
+      ['libs/config/src/schemas/', 'libs/config/src/rules/', ...npm('ajv', 'ajv-formats', 're2js')],
       'Validation knows nothing of the cluster.',
     ),
     mayImportOnly(

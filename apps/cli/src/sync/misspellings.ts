@@ -1,5 +1,6 @@
 // A new key and a dropped key are each harmless. If they are alike, and a running instance falls back, that is probably a typing mistake.
 import { isDeepStrictEqual } from 'node:util';
+import { editDistance } from '@latchkey/config/rules';
 import type { InstanceVerdict } from '@latchkey/sdk';
 import { isFallback, overlap, type Effect } from '../effects/effects.js';
 import { isWithin, reads, type Changes, type Stack } from '../effects/fleet.js';
@@ -142,21 +143,4 @@ function couldReplace(one: unknown, other: unknown): boolean {
     return /^(true|false)$/i.test(value) ? 'boolean' : 'string';
   };
   return one === null || other === null || kindOf(one) === kindOf(other);
-}
-
-/** Insertions, deletions, replacements and swaps of neighbours count as one each. */
-function editDistance(one: string, other: string): number {
-  const rows = [Array.from({ length: other.length + 1 }, (_, at) => at)];
-  const cell = (row: number, column: number): number => rows[row]?.[column] ?? Infinity;
-  for (let row = 1; row <= one.length; row += 1) {
-    const cells = [row];
-    rows.push(cells);
-    for (let column = 1; column <= other.length; column += 1) {
-      const isSwap = one[row - 1] === other[column - 2] && one[row - 2] === other[column - 1];
-      const replaced = cell(row - 1, column - 1) + Number(one[row - 1] !== other[column - 1]);
-      const swapped = isSwap ? cell(row - 2, column - 2) + 1 : Infinity;
-      cells.push(Math.min(replaced, swapped, cell(row - 1, column) + 1, cell(row, column - 1) + 1));
-    }
-  }
-  return cell(one.length, other.length);
 }

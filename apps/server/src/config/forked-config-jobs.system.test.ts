@@ -129,7 +129,7 @@ describe('the bundled process', () => {
   const validate = (child: ForkedProcess, schema: unknown, limitMs: number) =>
     child.run({
       name: 'validateValues',
-      input: { schema: JSON.stringify(schema), values: packValues([Buffer.from('1')]) },
+      input: { schema: JSON.stringify(schema), prefix: '', keys: ['a'], values: packValues([Buffer.from('1')]) },
       limitMs,
     });
 

@@ -26,7 +26,7 @@ describe('the cache of compiled schemas', () => {
     const cache = new ValidatorCache();
     const schema = JSON.stringify({ allOf: times(4, (n) => ({ pattern: `a{1,${900 + n}}` })) });
     const validate = (text: string) =>
-      cache.use(schema, (use) => use(Buffer.from(JSON.stringify(text)), new WorkBudget()));
+      cache.use(schema, (use) => use(Buffer.from(JSON.stringify(text)), new WorkBudget(), { key: 'a', prefix: '' }));
     expect([validate('a'), cache.has(schema)]).toEqual([null, true]);
     expect([validate('a'.repeat(1_000)), cache.has(schema)]).toEqual([null, false]);
   });
@@ -35,6 +35,8 @@ describe('the cache of compiled schemas', () => {
 it('a validation job ends after a bounded amount of work', () => {
   const input = {
     schema: JSON.stringify({ allOf: times(60, () => ({})) }),
+    prefix: '',
+    keys: times(9, String),
     values: packed(times(9, () => 'x'.repeat(10_000))),
   };
   expect(runJob('validateValues', input, new ValidatorCache())).toEqual({ type: 'done', output: [null, null] });

@@ -18,10 +18,11 @@ export function namespaceSchemas(stored: readonly PrefixSchema[], cache: Validat
     stanceAt: (key) => strongestStance(covering(key).map(({ stance }) => stance)),
     hasSchemaBelow: (key) => schemas.some(({ prefix }) => prefix.startsWith(`${key}/`)),
     accepts: (key, value) =>
-      covering(key).every(({ schema }) => {
+      covering(key).every(({ prefix, schema }) => {
         const bytes = Buffer.from(JSON.stringify(value));
         return (
-          bytes.length <= MAX_VALUE_BYTES && cache.use(schema, (validate) => validate(bytes, new WorkBudget())) === null
+          bytes.length <= MAX_VALUE_BYTES &&
+          cache.use(schema, (validate) => validate(bytes, new WorkBudget(), { key, prefix })) === null
         );
       }),
   };

@@ -1,5 +1,5 @@
-import { compileSchema, WorkBudget, type SchemaProblem } from '@latchkey/config/schemas';
-import { valueAt, type PackedValues } from './packed-values.js';
+import { compileSchema, settingValidator, WorkBudget, type SchemaProblem } from '@latchkey/config/schemas';
+import { valueAt, type PackedSettings } from './packed-values.js';
 import { settingJson } from './setting-json.js';
 import type { ValidatorCache } from './validator-cache.js';
 
@@ -13,20 +13,22 @@ export function checkSchema({ schema }: { readonly schema: Uint8Array }, cache: 
   const json = settingJson(schema);
   const validate = compileSchema(json);
   const stored = Buffer.from(JSON.stringify(json)).toString('latin1');
-  cache.add(stored, validate);
+  cache.add(stored, settingValidator(json, validate));
   return stored;
 }
 
 /** The problems of the first values: at least one, and not always all. */
 export function validateValues(
-  { schema, values }: { readonly schema: string; readonly values: PackedValues },
+  { schema, prefix, keys, values }: { readonly schema: string; readonly prefix: string } & PackedSettings,
   cache: ValidatorCache,
 ): readonly (SchemaProblem | null)[] {
   return cache.use(schema, (validate) => {
     const problems: (SchemaProblem | null)[] = [];
     for (let steps = 0; problems.length < values.ends.length && steps < STEPS_PER_JOB;) {
       const budget = new WorkBudget();
-      problems.push(validate(valueAt(values, problems.length), budget));
+      problems.push(
+        validate(valueAt(values, problems.length), budget, { key: keys[problems.length] ?? prefix, prefix }),
+      );
       steps += budget.spentSteps + budget.patternSteps / PATTERN_STEPS_PER_STEP;
     }
     return problems;

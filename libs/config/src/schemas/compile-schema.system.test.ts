@@ -53,8 +53,9 @@ describe('a schema', () => {
     { discriminator: { propertyName: 'kind' } },
     { 'x-origin': { $ref: 'https://schemas.example/a.json', $id: 'a', nullable: true } },
     { example: times(600, () => ({ id: true })) },
-    { formatMaximum: '1', errorMessage: { type: 'no' }, contentSchema: false, readOnly: true },
-    { $schema: 'http://json-schema.org/draft-07/schema#', prefixItems: [false], dependentRequired: { a: ['b'] } },
+    { errorMessage: { type: 'no' }, contentSchema: false, readOnly: true },
+    { markdownDescription: 'a', enumDescriptions: [], 'ui:widget': 'range', tsType: 'Port', unit: 's', note: 'a' },
+    { 'x-maximun': 1, deprecationMessage: 'a', defaultSnippets: [], propertyOrder: 1, xml: { name: 'a' } },
   ])('takes an unknown keyword as an annotation, case %#', (annotations) => {
     const schema = { ...annotations, maximum: 5 };
     expect([check(schema, 5), check(schema, null), check(schema, 6)?.rule]).toEqual([null, null, 'maximum']);

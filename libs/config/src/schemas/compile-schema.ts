@@ -1,8 +1,10 @@
 import { Ajv, type AnySchema, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
+import { FORMATS } from './formats.js';
 import { addKeywords } from './keywords.js';
-import { isObject, meteredSchema, SchemaError } from './metered-schema.js';
+import { DEPENDENT_NAMES_KEYWORD, isObject, meteredSchema, SchemaError, type KeywordPlace } from './metered-schema.js';
 import { compilePattern } from './pattern.js';
+import { whyUnenforced } from './unenforced.js';
 import { WorkBudget } from './work-budget.js';
 
 /** `path` is a JSON Pointer into the value, and `rule` the keyword that failed. */
@@ -19,20 +21,23 @@ const MAX_MESSAGE_CHARACTERS = 1_000;
 const STEPS_PER_MATCH = 10;
 const STEPS_PER_INSTRUCTION = 2;
 const OPTIONS: Options = { strict: false, ownProperties: true, validateFormats: false, logger: false };
+/** The keywords that ask for other fields than those that a value has. */
+const COMPLETENESS_KEYWORDS = ['required', 'minProperties', 'dependentRequired', DEPENDENT_NAMES_KEYWORD];
 
 /** Compiling a meta-schema takes longer than most schemas do, so each is compiled once. */
 const metaValidators = new Map<typeof Ajv, Ajv>();
 
 /**
  * Compiles a JSON Schema of draft 2020-12 or draft-07. This and the validator may take seconds.
- * @param isStored the schema was accepted before, so the meta-schema is not needed
+ * @param isStored the schema was accepted before, so it is not refused for what it cannot enforce
+ * @param isPartial the values are parts of objects, which may lack any field
  * @throws SchemaError
  */
-export function compileSchema(schema: unknown, { isStored = false } = {}): SchemaValidator {
+export function compileSchema(schema: unknown, { isStored = false, isPartial = false } = {}): SchemaValidator {
   let current = new WorkBudget();
   let validate: ValidateFunction;
   try {
-    validate = compile(schema, isStored, () => current);
+    validate = compile(schema, { isStored, isPartial }, () => current);
   } catch (error) {
     throw new SchemaError(shortened(error instanceof Error ? error.message : String(error)));
   }
@@ -58,12 +63,18 @@ export const overBudget = (limit: string): SchemaProblem => ({
   message: `cannot be validated within ${limit}; use a smaller value or simplify the schema`,
 });
 
-function compile(schema: unknown, isStored: boolean, budget: () => WorkBudget): ValidateFunction {
+function compile(
+  schema: unknown,
+  { isStored, isPartial }: Readonly<Record<'isStored' | 'isPartial', boolean>>,
+  budget: () => WorkBudget,
+): ValidateFunction {
   if (typeof schema !== 'boolean' && (!isObject(schema) || Array.isArray(schema)))
     throw new SchemaError('must be an object or a boolean');
   const Dialect = dialectOf(schema);
   const ajv = new Dialect({
     ...OPTIONS,
+    validateFormats: true,
+    formats: FORMATS,
     meta: false,
     validateSchema: false,
     inlineRefs: false,
@@ -74,9 +85,12 @@ function compile(schema: unknown, isStored: boolean, budget: () => WorkBudget): 
   // Ajv refuses the `id` of draft-04, which is an unknown keyword in these drafts.
   ajv.removeKeyword('id');
   // Checked by the meta-schema, now or before it was stored.
-  const metered = meteredSchema(schema, (name) => ajv.getKeyword(name) !== false) as AnySchema;
+  const isKeyword = (name: string): boolean => ajv.getKeyword(name) !== false;
+  const check = isStored ? undefined : (place: KeywordPlace) => whyUnenforced(place, { root: schema, isKeyword });
+  const metered = meteredSchema(schema, isKeyword, check) as AnySchema;
   if (!isStored) checkByMetaSchema(Dialect, metered);
   addKeywords(ajv, (steps) => budget().spend(steps));
+  if (isPartial) for (const keyword of COMPLETENESS_KEYWORDS) ajv.removeKeyword(keyword);
   return ajv.compile(metered);
 }
 

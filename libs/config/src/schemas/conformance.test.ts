@@ -3,7 +3,8 @@ import { compileSchema, WorkBudget } from './index.js';
 
 const DRAFT_07 = { $schema: 'http://json-schema.org/draft-07/schema#' };
 const integer = { type: 'integer' };
-const isValid = (schema: unknown, value: unknown) => compileSchema(schema)(value, new WorkBudget()) === null;
+const isValid = (schema: unknown, value: unknown) =>
+  compileSchema(schema, { isStored: true })(value, new WorkBudget()) === null;
 
 it.each<[schema: object, valid: unknown, invalid: unknown]>([
   [{ $defs: { x: integer }, properties: { c: { $dynamicRef: '#/$defs/x' } } }, { c: 1 }, { c: 'a' }],
@@ -41,7 +42,7 @@ it('says that nested counts multiply', () => {
   expect(() => compileSchema({ pattern: '^([a-z]{1,63}\\.){1,20}$' })).toThrow('nested counts multiply');
 });
 
-it('has the limits of unevaluatedItems and unevaluatedProperties that the reference states', () => {
+it('refuses a new schema for which unevaluatedItems or unevaluatedProperties would let too much pass', () => {
   const condition = { if: { properties: { a: { const: 1 } } }, unevaluatedProperties: false };
   expect(isValid({ contains: { type: 'string' }, unevaluatedItems: false }, ['a', 1])).toBe(true);
   const anyOf = [{ properties: { a: true }, required: ['b'] }, { properties: { c: true } }];
@@ -49,6 +50,11 @@ it('has the limits of unevaluatedItems and unevaluatedProperties that the refere
   const list = [{ a: 1, b: 1 }, { a: 1 }];
   expect(isValid({ items }, list)).toBe(true);
   expect(isValid({ items: { $ref: '#/$defs/items' }, $defs: { items } }, list)).toBe(false);
+  expect(() => compileSchema({ contains: { type: 'string' }, unevaluatedItems: false })).toThrow('use "items"');
+  expect(() => compileSchema({ items })).toThrow('use "$ref"');
+  expect(() => compileSchema({ items: { $ref: '#/$defs/items' }, $defs: { items } })).not.toThrow();
+  expect(() => compileSchema(condition)).toThrow('lists "a"');
+  expect(() => compileSchema({ ...condition, properties: { a: true } })).not.toThrow();
   expect(isValid(condition, { a: 1 })).toBe(false);
   expect(isValid({ ...condition, else: { type: 'object' } }, { a: 2 })).toBe(true);
 });

@@ -13,6 +13,8 @@ export type Cost = { readonly steps: number; readonly comparedValues: number; re
 export const DEPENDENT_NAMES_KEYWORD = 'latchkeyDependentNames';
 
 type Schema = Record<string, unknown>;
+export type KeywordPlace = { readonly schema: Schema; readonly keyword: string; readonly pointer: string };
+type KeywordCheck = (place: KeywordPlace) => string | undefined;
 
 export const MAX_SUBSCHEMAS = 500;
 export const MAX_DEPTH = 32;
@@ -39,10 +41,11 @@ export const isObject = (value: unknown): value is Schema => typeof value === 'o
 /**
  * Copies a schema with `COST_KEYWORD` in each subschema, and checks that no reference leads anywhere else.
  * @param isKeyword whether the dialect gives a name a meaning
+ * @param whyRefused is asked about each keyword of each subschema
  * @throws SchemaError
  */
-export function meteredSchema(root: unknown, isKeyword: (name: string) => boolean): unknown {
-  const copier = new SchemaCopier(root, isKeyword);
+export function meteredSchema(root: unknown, isKeyword: (name: string) => boolean, whyRefused?: KeywordCheck): unknown {
+  const copier = new SchemaCopier(root, isKeyword, whyRefused);
   const metered = copier.copy(root, '#', 0);
   copier.resolveDynamicReferences();
   const { references, targets } = copier;
@@ -59,12 +62,15 @@ class SchemaCopier {
   /** Everything that looks like a reference, wherever it stands, with a slash at the end. */
   private readonly wanted: string[] = [];
   private readonly anchors = new Map<string, string>();
+  /** Unknown keywords that hold the target of a reference, with a slash at the end. */
+  private readonly holders: string[] = [];
   private readonly dynamic: Schema[] = [];
   private count = 0;
 
   constructor(
     root: unknown,
     private readonly isKeyword: (name: string) => boolean,
+    private readonly whyRefused?: KeywordCheck,
   ) {
     this.rootId = isObject(root) ? root['$id'] : undefined;
     this.findReferences(root);
@@ -83,6 +89,13 @@ class SchemaCopier {
     // Ajv does not compile an empty enum, which matches nothing.
     if (Array.isArray(schema['enum']) && schema['enum'].length === 0) return false;
     const kept = Object.entries(schema).filter(([keyword]) => this.matters(schema, keyword, pointer));
+    for (const keyword of Object.keys(schema)) {
+      const isHolder = !this.isKeyword(keyword) && kept.some(([name, value]) => name === keyword && isObject(value));
+      if (isHolder) this.holders.push(`${pointerBelow(pointer, keyword)}/`);
+      const cause =
+        isHolder || !this.isSubschema(pointer) ? undefined : this.whyRefused?.({ schema, keyword, pointer });
+      if (cause !== undefined) throw new SchemaError(`${pointerBelow(pointer, keyword)} ${cause}`);
+    }
     const copied = kept.map(([keyword, value]): [string, unknown] => [
       keyword,
       this.copyKeyword(keyword, value, pointerBelow(pointer, keyword), depth + 1),
@@ -106,6 +119,13 @@ class SchemaCopier {
       schema['allOf'] = [...allOf, { $ref }];
       delete schema['$dynamicRef'];
     }
+  }
+
+  /** Within an unknown keyword, an object may be a list of names, unless a reference leads to it. */
+  private isSubschema(pointer: string): boolean {
+    const holder = this.holders.findLast((each) => `${pointer}/`.startsWith(each));
+    if (holder === undefined || /\/(\$defs|definitions)\/$/.test(holder)) return true;
+    return this.wanted.some((target) => target.startsWith(holder) && `${pointer}/`.startsWith(target));
   }
 
   /** An unknown keyword holds arbitrary data, unless a reference leads into it, as into OpenAPI's `components`. */

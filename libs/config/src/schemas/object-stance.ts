@@ -56,7 +56,7 @@ function typesOf(schema: Schema): readonly unknown[] | undefined {
   return 'type' in schema ? [schema['type']].flat().filter((type) => type !== 'null') : undefined;
 }
 
-function resolve(root: unknown, reference: unknown): unknown {
+export function resolve(root: unknown, reference: unknown): unknown {
   if (typeof reference !== 'string' || !isObject(root)) return undefined;
   const [anchor = '', ...names] = targetOf(localReference(reference, root['$id'])).split('/');
   if (anchor !== '#') return anchored(root, anchor.slice(1));

@@ -21,7 +21,7 @@ function checkerOf(schemas: unknown[], answer?: (input: JobInput<'validateValues
     return answer?.(input) ?? inProcess.run(job);
   };
   const checker = new SchemaChecker({
-    reader: { configSchemas: { covering: () => stored } },
+    reader: { configSchemas: { covering: () => stored, below: () => [] } },
     jobs: { run },
     scheduler: new Scheduler({ nowMs: () => 0, defer: setImmediate }),
   } as never);

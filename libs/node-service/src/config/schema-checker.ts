@@ -3,6 +3,7 @@ import { overBudget, WorkBudget, type SchemaProblem } from '@latchkey/config/sch
 import { andThen, type Scheduler, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, type SettingValue, type StateReader, type StoredSchema } from '@latchkey/state-machine';
 import type { SecretSealer } from '../secrets/secret-sealer.js';
+import { textOfBytes } from '../wire/key-text.js';
 import { wireError, WireError } from '../wire/wire-error.js';
 import { SchemaFindings, type CheckedSetting } from './schema-findings.js';
 
@@ -15,6 +16,8 @@ const MAX_LIGHT_VALUE_BYTES = 16 * 1024;
 const MAX_LIGHT_STEPS = 50_000;
 /** Flags, Unicode classes and counted repeats make a short pattern expand. */
 const EXPANDING_SYNTAX = /\(\?[^:]|\\[pP]|\{\d/;
+
+const OPENING_BRACE = 0x7b;
 
 const MAX_JOB_VALUES = 1_000;
 export const MAX_JOB_BYTES = 128 * 1024;
@@ -73,7 +76,11 @@ export class SchemaChecker {
     const checks: Check[] = [];
     for (const values of lists) {
       const check: Check = { findings: new SchemaFindings(false), heavy: new Map(), heavyBytes: 0 };
-      yield* this.checkLight(check, values, (key) => this.parts.reader.configSchemas.covering(key));
+      const { configSchemas: schemas } = this.parts.reader;
+      yield* this.checkLight(check, values, (key) => [...schemas.covering(key), ...schemas.below(key)]);
+      // With a verdict, the log refuses the write if a schema for one of its fields comes first.
+      if (values.some(({ value }) => value.includes(OPENING_BRACE) || isSecretValue(value)))
+        check.findings.verdict ??= 'valid';
       checks.push(check);
     }
     return checks;
@@ -102,7 +109,7 @@ export class SchemaChecker {
       const opened = { ...setting, plain };
       let heavyCount = 0;
       for (const schema of schemas) {
-        const problem = this.lightProblem(schema.schema, plain);
+        const problem = this.lightProblem(schema, opened);
         if (problem !== undefined) findings.add(setting, schema, problem);
         else {
           if (heavy.get(schema)?.push(opened) === undefined) heavy.set(schema, [opened]);
@@ -116,10 +123,14 @@ export class SchemaChecker {
   }
 
   /** Validates a value on the event loop. Returns undefined if that needs a job. */
-  private lightProblem(schema: string, value: Uint8Array): SchemaProblem | null | undefined {
+  private lightProblem(
+    { prefix, schema }: StoredSchema,
+    { key, plain: value }: OpenedSetting,
+  ): SchemaProblem | null | undefined {
     if (value.length > MAX_LIGHT_VALUE_BYTES || !isLight(schema)) return undefined;
     const budget = new WorkBudget(MAX_LIGHT_STEPS, MAX_LIGHT_STEPS);
-    const problem = this.lightValidators.use(schema, (validate) => validate(value, budget));
+    const place = { key: textOfBytes(key), prefix: textOfBytes(prefix) };
+    const problem = this.lightValidators.use(schema, (validate) => validate(value, budget, place));
     return problem?.rule === 'budget' ? undefined : problem;
   }
 
@@ -142,8 +153,9 @@ export class SchemaChecker {
   private async checkHeavy({ findings, heavy }: Check): Promise<void> {
     for (const [schema, settings] of heavy) {
       let maxCount = MAX_JOB_VALUES;
+      const isCovered = settings.every(({ key }) => key.startsWith(schema.prefix));
       for (let start = 0; start < settings.length && !findings.isAbandoned;) {
-        if (schema.isCandidate && findings.verdict === 'breaksCandidate') break;
+        if (schema.isCandidate && findings.verdict === 'breaksCandidate' && isCovered) break;
         const batch = batchOf(settings, start, maxCount);
         const problems = await this.problemsOf(schema, batch);
         if (problems === null) maxCount = 1;
@@ -165,7 +177,12 @@ export class SchemaChecker {
     const result = await this.parts.jobs.run({
       name: 'validateValues',
       schemaPrefix: prefix,
-      input: () => ({ schema, values: packValues(batch.map(({ plain }) => plain)) }),
+      input: () => ({
+        schema,
+        prefix: textOfBytes(prefix),
+        keys: batch.map(({ key }) => textOfBytes(key)),
+        values: packValues(batch.map(({ plain }) => plain)),
+      }),
     });
     if (result.type === 'done') return result.output;
     if (batch.length > 1) return null;
@@ -176,7 +193,7 @@ export class SchemaChecker {
 }
 
 function isLight(schema: string): boolean {
-  if (schema.length > MAX_LIGHT_SCHEMA_BYTES) return false;
+  if (schema.length > MAX_LIGHT_SCHEMA_BYTES || schema.includes('"format"')) return false;
   if (!schema.includes('"pattern')) return true;
   return schema.length <= MAX_LIGHT_PATTERN_SCHEMA_BYTES && !EXPANDING_SYNTAX.test(schema);
 }

@@ -25,7 +25,8 @@ export class SchemaFindings {
   add(setting: CheckedSetting, schema: StoredSchema, problem: SchemaProblem | null): void {
     this.verdict ??= 'valid';
     if (problem === null) return;
-    if (schema.isCandidate && !this.enforcesCandidates) {
+    // The log withdraws only the candidates that cover a key, so any other must refuse.
+    if (schema.isCandidate && !this.enforcesCandidates && setting.key.startsWith(schema.prefix)) {
       if (this.verdict === 'valid') this.verdict = 'breaksCandidate';
       return;
     }

@@ -1,9 +1,11 @@
+import { keysAbove } from '@latchkey/config/rules';
 import type { RequestOf, ResultOf } from '@latchkey/contracts';
 import {
+  key,
   MAX_SCHEMAS,
   prefixRange,
   type CommandOrigin,
-  type KeyRecord,
+  type SettingValue,
   type StateReader,
 } from '@latchkey/state-machine';
 import { wireError, WireError } from '../wire/wire-error.js';
@@ -59,7 +61,14 @@ async function checkedSchema({ jobs }: ConfigParts, prefix: string, schema: Uint
  * Yields the present values in pages. They may be of different revisions, because a value that is written meanwhile is
  * checked against the pending schema.
  */
-function* presentValues(reader: StateReader, prefix: string): Generator<readonly KeyRecord[]> {
+function* presentValues(reader: StateReader, prefix: string): Generator<readonly SettingValue[]> {
+  // A new schema aborts only the roll-outs of keys that it covers, so the objects above it that one may store count too.
+  for (const above of keysAbove(prefix)) {
+    const pending = Array.from(reader.rollouts.running.values(), ({ rollout, candidate }) =>
+      above.startsWith(rollout.prefix) ? candidate.get(above.slice(rollout.prefix.length)) : null,
+    );
+    yield [reader.get(key(above))?.value, ...pending].flatMap((value) => (value ? { key: above, value } : []));
+  }
   for (let range = prefixRange(prefix); ;) {
     const { records } = reader.range({ range, limit: PAGE_RECORDS, revision: null, keysOnly: false });
     let byteCount = 0;

@@ -94,6 +94,14 @@ describe('a write under a schema', () => {
     expect(propose).toHaveBeenCalledOnce();
   });
 
+  it('is refused for a field that the schema describes, also if the schema overtakes it', async () => {
+    const { limit, overtake, codesOf } = world();
+    overtake(() => limit(5, 'limits/'));
+    expect(await codesOf([set('limits', { max: 6 })])).toEqual(['SCHEMA_VIOLATION']);
+    const writes = [set('limits', { max: 5 }), set('limits-old', { max: 6 }), put(`${APP}limits`, ' {"a":{"b":6}}')];
+    expect(await codesOf(writes)).toEqual(['ok', 'ok', 'SCHEMA_VIOLATION']);
+  });
+
   it('can be rehearsed, which proposes nothing', async () => {
     const { limit, proposer, propose } = world();
     limit(5);

@@ -20,7 +20,7 @@ export type StoredSchema = {
 
 type SchemaId = Pick<StoredSchema, 'prefix' | 'isCandidate'>;
 
-export type ConfigSchemasReader = Pick<ConfigSchemas, 'revision' | 'get' | 'covering' | 'all'>;
+export type ConfigSchemasReader = Pick<ConfigSchemas, 'revision' | 'get' | 'covering' | 'below' | 'all'>;
 
 const idOf = ({ prefix, isCandidate }: SchemaId): string => `${Number(isCandidate)}${prefix}`;
 
@@ -67,6 +67,14 @@ export class ConfigSchemas {
       0,
       countWhile(chain, ({ prefix }) => key.startsWith(prefix)),
     );
+  }
+
+  /** The schemas and candidates whose prefix lies below `key`, and which therefore apply to the fields of its value. */
+  below(key: string): readonly StoredSchema[] {
+    const chains = (this.#chains ??= chainsOf(this.all()));
+    const countBefore = (bound: string): number => countWhile(chains, (chain) => (chain.at(-1)?.prefix ?? '') < bound);
+    // "0" follows "/".
+    return chains.slice(countBefore(`${key}/`), countBefore(`${key}0`)).flatMap((chain) => chain.slice(-1));
   }
 
   /** The present schemas, which later changes do not affect. */
