@@ -522,6 +522,8 @@ class LiveSetting:
         path, query = f"/v1/config/{quote(namespace, safe='')}", urlencode({"prefix": key})
         _, listed = client._nodes.call(now() + client._timeout, "GET", f"{path}?{query}")
         self._value = self._value_in(listed["entries"])
+        self._history = ""  # the id of the cluster's history that the value belongs to
+        self._is_missing = False  # from a reset, after which the next id tells whether it was deleted or lost
         self._error: LatchkeyError | None = None
         self._watch_path, self._position = f"{path}/watch?{query}", str(listed["revision"])
 
@@ -566,12 +568,23 @@ class LiveSetting:
             event = json.loads(fields.get("data", "{}"))
             if fields.get("event") == "ended":
                 raise _error_of(event)
-            if "data" in fields or "" in fields:  # a change, or a comment such as "watching from revision 3"
+            # A change, or a comment such as "watching from revision 3".
+            if "data" in fields or "" in fields:
                 self._error = None
             if event.get("type") == "reset":
-                self._set(self._value_in(event["entries"]))
+                is_listed = any(entry["key"] == self._key for entry in event["entries"])
+                self._is_missing = not is_listed and self._value is not self._default
+                if not self._is_missing:
+                    self._set(self._value_in(event["entries"]))
             elif event.get("key") == self._key:
                 self._set(_plain_value(event) if event["type"] == "set" else self._default)
+            history = fields.get("id", "").partition("@")[2]
+            if not self._is_missing:
+                self._history = history or self._history
+            elif history and history == self._history:
+                self._set(self._default)
+            else:  # the default could undo a kill switch
+                self._error = LatchkeyError("COMPACTED", "the cluster was recreated or restored, and lacks the setting")
             self._position, fields = fields.get("id", self._position), {}
         raise ConnectionError("the stream ended")
 
@@ -579,7 +592,7 @@ class LiveSetting:
         return next((_plain_value(entry) for entry in entries if entry["key"] == self._key), self._default)
 
     def _set(self, value: Any) -> None:
-        previous, self._value = self._value, value
+        previous, self._value, self._is_missing, self._error = self._value, value, False, None
         if self._on_change is not None and repr(value) != repr(previous):  # not ==, for which True is 1
             try:
                 self._on_change(value)

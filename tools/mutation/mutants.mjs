@@ -21,6 +21,7 @@ import { TAKEOVER_MUTANTS } from './takeover-mutants.mjs';
 import { FIXES_2_0_SECRETS } from './fixes/2.0.0-secrets.mjs';
 import { FIXES_2_0_STOPPING } from './fixes/2.0.0-stopping.mjs';
 import { FIXES_2_0_FENCES } from './fixes/2.0.0-fences.mjs';
+import { FIXES_2_0_LIVE_VALUES } from './fixes/2.0.0-live-values.mjs';
 import { FIXES_2_0_KEYS_AND_CLIENTS } from './fixes/2.0.0-keys-and-clients.mjs';
 import { FIXES_2_0_JOBS } from './fixes/2.0.0-jobs.mjs';
 import { FIXES_0_2 } from './fixes/0.2.0.mjs';
@@ -61,6 +62,7 @@ export const MUTANTS = [
   ...EARLY_RENEWAL_MUTANTS,
   ...FIXES_2_0_STOPPING,
   ...FIXES_2_0_FENCES,
+  ...FIXES_2_0_LIVE_VALUES,
   ...FIXES_2_0_KEYS_AND_CLIENTS,
   ...FIXES_2_0_SECRETS,
   ...FIXES_2_0_JOBS,

@@ -19,8 +19,6 @@ export function warnOfListener(name: string, error: unknown): void {
 export class EventHub<Events extends object> {
   readonly #listeners = new Map<keyof Events, Set<(event: never) => unknown>>();
 
-  constructor(private readonly onFailure: (name: string, error: unknown) => void = warnOfListener) {}
-
   /** Returns a function that removes the listener. */
   on<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void {
     checked('on', 'listener', REQUIRED_FUNCTION, listener);
@@ -35,10 +33,14 @@ export class EventHub<Events extends object> {
   }
 
   emit<Name extends keyof Events & string>(name: Name, event: Events[Name]): void {
-    for (const listener of this.#listeners.get(name) ?? []) {
-      // `on` put it under this name, so it takes this event.
-      const call = async (): Promise<unknown> => (listener as (event: Events[Name]) => unknown)(event);
-      inBackground(call).catch((error: unknown) => this.onFailure(name, error));
-    }
+    for (const call of this.call(name, event)) call.catch((error: unknown) => warnOfListener(name, error));
+  }
+
+  /** Like `emit`, but leaves the outcome of each listener to the caller. */
+  call<Name extends keyof Events>(name: Name, event: Events[Name]): readonly Promise<unknown>[] {
+    // `on` put it under this name, so it takes this event.
+    return Array.from(this.#listeners.get(name) ?? [], (listener) =>
+      inBackground(async () => (listener as (event: Events[Name]) => unknown)(event)),
+    );
   }
 }

@@ -26,7 +26,8 @@ class Site {
 
   async restart({ isEmpty = false } = {}): Promise<void> {
     this.#nodes[0]?.crash();
-    if (isEmpty) this.#nodes[0] = new TestNode(ID, this.#parts);
+    // Other random numbers give it another history id.
+    if (isEmpty) this.#nodes[0] = new TestNode(ID, { ...this.#parts, random: () => 0.25 });
     await this.#nodes[0]?.start();
     await this.clock.advance(3_000);
   }
@@ -47,6 +48,42 @@ class Site {
 }
 
 describe('a live object', () => {
+  it.each([
+    ['one namespace', (client: Latchkey) => client.config('app')],
+    ['layers', (client: Latchkey) => client.layers(['base', 'app'])],
+  ])('of %s keeps its value and its file while another history has none', async (name, configOf) => {
+    const site = new Site();
+    await site.restart();
+    const client = await site.connect();
+    await site.finish(client.config('app').set('switches/checkout', false));
+    const lastKnownGoodFile = join(folder, `${name}.json`);
+    const live = await configOf(client).live('switches', { lastKnownGoodFile });
+    live.on('error', () => undefined);
+    await site.restart({ isEmpty: true });
+    // The new history passes the revision of the file.
+    for (const value of ['1', '2', '3']) await site.finish(client.kv.put('other', value));
+    const restarted = await configOf(await site.connect()).live('switches', { lastKnownGoodFile });
+    restarted.on('error', () => undefined);
+    await site.clock.advance(3_000);
+    expect([live.value, restarted.value]).toEqual([{ checkout: false }, { checkout: false }]);
+    expect(Math.min(live.staleMs, restarted.staleMs)).toBeGreaterThan(0);
+    await site.finish(client.config('app').set('switches/checkout', true));
+    expect([live.value, restarted.value]).toEqual([{ checkout: true }, { checkout: true }]);
+    await site.finish(client.config('app').delete('switches/checkout'));
+    expect([live.value, restarted.value]).toEqual([{}, {}]);
+  });
+
+  it('takes a deletion that was made while its process was down', async () => {
+    const site = new Site();
+    await site.restart();
+    const config = (await site.connect()).config('app');
+    await site.finish(config.set('max', 1));
+    const options = { lastKnownGoodFile: join(folder, 'deleted.json') };
+    (await config.live('', options)).close();
+    await site.finish(config.delete('max'));
+    expect((await config.live('', options)).value).toEqual({});
+  });
+
   it('drops its candidate in a new history, and reports no revision of the old one', async () => {
     const site = new Site();
     await site.restart();

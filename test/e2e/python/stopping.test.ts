@@ -5,7 +5,9 @@ import { readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
+import { freePorts } from '../../support/launcher/free-ports.js';
 import { Program, type Ended } from '../../support/launcher/program.js';
 
 let node: MemoryNode;
@@ -100,6 +102,31 @@ for use in (lambda: client.lock("two").__enter__(), lambda: client.live("a", "b"
   try: use()
   except latchkey.LatchkeyError as error: print(error.message[:42])`;
   expect((await run(script)).stdout).toBe(`held\n${'the endpoints belong to different clusters\n'.repeat(2)}`);
+});
+
+it('a setting keeps its value while another history has none', async () => {
+  const settings = { LATCHKEY_CLIENT_PORT: String((await freePorts(1))[0]) };
+  let own = await startMemoryNode(settings);
+  onTestFinished(() => own.stop());
+  const put = (key: string): Promise<unknown> => callNode(own.url, 'PUT', `/v1/config/app/${key}`, { value: key });
+  await put('switch');
+  const ended = run(`
+client = latchkey.Client(["${own.url}"], timeout=60)
+setting = client.live("app", "switch", default="default")
+def wait(condition):
+  while not condition(): time.sleep(0.01)
+def tell(step): client._nodes.call(latchkey.now() + 60, "PUT", "/v1/kv/" + step, {"value": ""})
+wait(lambda: setting._history); tell("following")
+wait(lambda: setting.error and setting.error.code == "COMPACTED"); print(setting.value); tell("kept")
+wait(lambda: setting.value == 1); print(setting.error)`);
+  const reached = (step: string): Promise<void> =>
+    expect.poll(async () => (await fetch(`${own.url}/v1/kv/${step}`)).ok).toBe(true);
+  await reached('following');
+  await own.stop();
+  own = await startMemoryNode(settings);
+  await reached('kept');
+  await callNode(own.url, 'PUT', '/v1/config/app/switch', { value: 1 });
+  expect((await ended).stdout).toBe('switch\nNone\n');
 });
 
 it('refuses an argument that would have no effect, and names it', async () => {

@@ -6,14 +6,17 @@ import { hasCode } from '../errors/latchkey-error.js';
 import { checked, KEY_PART, oneOf } from '../options/option-checks.js';
 import { warnOnce } from '../options/option-warnings.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
+import type { Valid } from './live/applied-value.js';
 import { CandidateViews } from './live/candidate-views.js';
 import { contentOf, isLater, type ConfigFeed, type FeedState } from './live/config-feed.js';
 import { Freshness } from './live/freshness.js';
 import type { Hooks } from './live/hooks.js';
 import type { LastKnownGoodFile } from './live/last-known-good.js';
+import { ListenerOutcomes } from './live/listener-outcomes.js';
 import type { LiveConfigParts } from './live/live-options.js';
 import type { LiveSource } from './live/live-source.js';
 import { LiveValue } from './live/live-value.js';
+import { checkNotLost } from './live/lost-settings.js';
 import { ReaderStanding } from './live/reader-standing.js';
 import { folderOf, namespaceOf } from './live/settings-object.js';
 import { REGISTRATION_WAIT_MS, type Registration } from './readers/reader-registry.js';
@@ -38,7 +41,7 @@ const EVENT_NAME = oneOf<keyof LiveEvents<object>>({ change: true, error: true }
 const PROOF_WAIT_MS = 1_000;
 const REVISION = { wanted: 'a number', fits: Number.isFinite };
 
-/** Reported as `error` when a `change` listener throws or rejects. The value was accepted. `cause` is what it threw. */
+/** Reported as `error` when a `change` listener throws or rejects. `value` has changed, but the instance counts as rejecting it. `cause` is what it threw. */
 export class ListenerError extends Error {
   override readonly name = 'ListenerError';
 }
@@ -50,7 +53,7 @@ brandError(ListenerError, 'ListenerError');
  * with the previous one.
  */
 export class LiveConfig<Value extends object> implements Disposable {
-  readonly #events = new EventHub<LiveEvents<Value>>((name, error) => this.#listenerFailed(name, error));
+  readonly #events = new EventHub<LiveEvents<Value>>();
   readonly #onAbort = (): void => this.close();
   readonly #label: string;
   readonly #published: ConfigLiveEvent;
@@ -58,6 +61,7 @@ export class LiveConfig<Value extends object> implements Disposable {
   readonly #value: LiveValue<Value>;
   readonly #views: CandidateViews<Value>;
   readonly #standing: ReaderStanding;
+  readonly #listeners: ListenerOutcomes;
   readonly #registration: Registration | null;
   readonly #freshness: Freshness;
   readonly #stopProving: () => void;
@@ -87,6 +91,12 @@ export class LiveConfig<Value extends object> implements Disposable {
     const isAtRest = (): boolean => this.#feed.isAtRest && this.#unsettledCount === 0;
     this.#freshness = new Freshness({ contact: watches.contact, source, isAtRest }, first, provenAtMs);
     this.#standing = new ReaderStanding({ judged: first, content: contentOf(first), accepted: first, reason: null });
+    this.#listeners = new ListenerOutcomes({
+      sleeps,
+      history: watches.history,
+      standing: this.#standing,
+      updated: () => this.#registration?.update(),
+    });
     const value = (this.#value = this.#createValue(start));
     const candidateFailed = (error: unknown): void => this.#candidateFailed(error);
     this.#views = new CandidateViews({ source, hooks, value, sleeps, candidateFailed }, first);
@@ -178,20 +188,22 @@ export class LiveConfig<Value extends object> implements Disposable {
   }
 
   #createValue({ first, isFromFile, hooks, file }: LiveStart<Value>): LiveValue<Value> {
+    const { history } = this.parts.watches;
     return new LiveValue(
       {
         hooks,
         sleeps: this.parts.sleeps,
         changed: (current) => {
-          const { value, revision, candidates } = current;
           // A return to the last good value, as after a roll-out, makes it no fresher.
-          if (candidates.length === 0 && this.#standing.isBefore(current)) {
+          if (current.candidates.length === 0 && this.#standing.isBefore(current)) {
             this.#staleSinceMs = null;
             if (!isLater(this.#lastFed, current)) this.#freshness.reached(this.#lastFed);
           }
-          this.#events.emit('change', { value, revision });
+          this.#emitChange(current, hooks);
         },
-        accepted: (stored) => void file?.save(stored, this.staleMs),
+        checkSuccessor: (last, next) => checkNotLost(last, next, history),
+        accepted: (stored) =>
+          void file?.save(stored, this.staleMs, stored.historyEpoch === history.epoch ? history.id : null),
         failed: (error) => this.#failed(error),
         candidateFailed: (error) => this.#candidateFailed(error),
         settled: (standing) => {
@@ -271,13 +283,25 @@ export class LiveConfig<Value extends object> implements Disposable {
   }
 
   #report(): ReaderReport {
-    const { namespaces, path, watches } = this.parts;
+    const { namespaces, path } = this.parts;
     const layered = this.#source.isMerged ? { layered: true } : {};
-    return { namespaces, path, ...layered, ...this.#standing.revisions(watches.history.epoch) };
+    return { namespaces, path, ...layered, ...this.#listeners.revisions() };
   }
 
-  #listenerFailed(name: string, error: unknown): void {
-    if (name === 'error' || !this.#events.hasListener('error')) return warnOfListener(name, error);
+  #emitChange({ value, revision, candidates }: Valid<Value>, hooks: Hooks<Value>): void {
+    const failed = (error: unknown): string | null => {
+      this.#listenerFailed(error);
+      const reason = hooks.listenerReason(error);
+      // A candidate's failure ends its roll-out, and says nothing of the stored settings.
+      for (const candidate of candidates) candidate.fail('applyFailed', reason);
+      return candidates.length === 0 ? reason : null;
+    };
+    const calls = this.#events.call('change', { value, revision }).map((call) => call.then(() => null, failed));
+    void this.#listeners.follow(calls);
+  }
+
+  #listenerFailed(error: unknown): void {
+    if (!this.#events.hasListener('error')) return warnOfListener('change', error);
     this.#events.emit('error', new ListenerError(`a "change" listener failed: ${String(error)}`, { cause: error }));
   }
 

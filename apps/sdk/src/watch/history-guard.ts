@@ -34,6 +34,11 @@ export class HistoryGuard {
     if (previous !== null && previous !== historyId) this.#change(`its id was ${previous} and is now ${historyId}`);
   }
 
+  /** The id of the present history, if a node has announced one. */
+  get id(): string | null {
+    return this.#historyId;
+  }
+
   saw(revision: number): void {
     if (revision > this.#highestRevision) this.#highestRevision = revision;
   }

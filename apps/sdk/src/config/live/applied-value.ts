@@ -1,10 +1,6 @@
 import type { CanaryCandidate } from '../readers/reader.js';
-import type { Sleeps } from '../../waiting/sleeps.js';
 import type { FeedState } from './config-feed.js';
 import type { Hooks } from './hooks.js';
-
-/** The delays between retries of `apply`. They start after the immediate retry that follows a failure. */
-const REAPPLY_DELAYS_MS = [1_000, 5_000, 30_000];
 
 /** Settings that have passed the validator. */
 export type Valid<Value> = FeedState & {
@@ -17,7 +13,6 @@ export type Valid<Value> = FeedState & {
 
 type AppliedParts<Value extends object> = {
   readonly hooks: Hooks<Value>;
-  readonly sleeps: Sleeps;
   readonly closed: AbortSignal;
   /** Runs a step when no other is running. */
   readonly enqueue: (step: () => Promise<void>) => void;
@@ -31,7 +26,6 @@ export class AppliedValue<Value extends object> {
   fault: string | null = null;
   /** What the application has in effect. Null if that is unknown. */
   #applied: Valid<Value> | null;
-  #retry: AbortController | null = null;
 
   /** @param current has been applied */
   constructor(
@@ -39,7 +33,6 @@ export class AppliedValue<Value extends object> {
     public current: Valid<Value>,
   ) {
     this.#applied = current;
-    parts.closed.addEventListener('abort', () => this.#retry?.abort());
   }
 
   /**
@@ -64,28 +57,20 @@ export class AppliedValue<Value extends object> {
   }
 
   /** Puts the current value into effect again, unless it is an ended candidate, which is about to be replaced. */
-  async reapply(attempt: number = 0): Promise<void> {
+  async reapply(): Promise<void> {
     if (this.#applied !== null || !isActive(this.current)) return;
     try {
       await this.#apply(this.current);
     } catch (error) {
+      const previous = this.fault;
       this.fault = this.parts.hooks.reasonOf(error);
-      this.parts.failed(error);
+      if (this.fault !== previous) this.parts.failed(error);
       for (const candidate of this.current.candidates) candidate.fail('applyFailed', this.fault);
-      void this.#reapplyLater(attempt);
     }
-  }
-
-  async #reapplyLater(attempt: number): Promise<void> {
-    const delayMs = REAPPLY_DELAYS_MS[attempt];
-    if (delayMs === undefined || this.parts.closed.aborted) return;
-    this.#retry = new AbortController();
-    if (await this.parts.sleeps.sleep(delayMs, this.#retry.signal)) this.parts.enqueue(() => this.reapply(attempt + 1));
   }
 
   async #apply(next: Valid<Value>): Promise<void> {
     if (this.parts.closed.aborted) return;
-    this.#retry?.abort();
     this.#applied = null;
     await this.parts.hooks.apply(next.value, () => this.parts.enqueue(() => this.#undoLateCall(next)));
     this.#applied = next;

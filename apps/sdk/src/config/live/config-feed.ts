@@ -28,6 +28,8 @@ export type FeedState<Setting = SourcedSetting> = ConfigState<Setting> &
     readonly isOverridden?: boolean;
     /** How many stored keys a feed has made the state from. */
     readonly keyCount?: number;
+    /** The history that a last-known-good file names. */
+    readonly savedHistoryId?: string | null;
   };
 
 export const isLater = (one: Position, other: Position): boolean =>

@@ -147,6 +147,12 @@ export class Hooks<Value extends object> {
     return asReason(rules === undefined ? `validate failed ${WITHHELD}` : `${rules} ${RULES_ONLY}`);
   }
 
+  /** Describes the failure of a `change` listener, as `reasonOf` does. */
+  listenerReason(error: unknown): string {
+    const shared = 'a change listener failed';
+    return this.reasonOf(this.#failure({ start: `${shared}: `, text: messageOf(error), shared }));
+  }
+
   #failure(
     { start, text, shared }: Readonly<Record<'start' | 'text' | 'shared', string>>,
     options?: ErrorOptions,

@@ -9,9 +9,15 @@ import { isMasked } from '../secrets/withheld.js';
 
 const FORMAT = 1;
 
+type Saved = ConfigState & {
+  readonly ageMs: number;
+  readonly missingSecrets: readonly string[];
+  readonly savedHistoryId?: string;
+};
+
 /** Keeps the last valid state on disk. Trouble with the file is a warning: the service can run without it. */
 export class LastKnownGoodFile {
-  #pending: (ConfigState & { readonly savedAt: string }) | null = null;
+  #pending: (ConfigState & { readonly savedAt: string; readonly historyId?: string }) | null = null;
   #writing: Promise<void> = Promise.resolve();
 
   /** @param scope identifies the settings, so that the file of other settings is not taken for them */
@@ -21,9 +27,11 @@ export class LastKnownGoodFile {
     private readonly secrets: RevealOptions & { readonly lastKnownGoodSecrets?: boolean },
   ) {}
 
-  async load(): Promise<(ConfigState & { readonly ageMs: number; readonly missingSecrets: readonly string[] }) | null> {
+  async load(): Promise<Saved | null> {
     try {
-      const { format, scope, savedAt, revision, settings } = JSON.parse((await readFile(this.path, 'utf8')).trim());
+      const { format, scope, savedAt, historyId, revision, settings } = JSON.parse(
+        (await readFile(this.path, 'utf8')).trim(),
+      );
       const ageMs = Math.max(1, Date.now() - Date.parse(savedAt));
       const isWhole =
         Number.isFinite(ageMs) &&
@@ -35,7 +43,8 @@ export class LastKnownGoodFile {
         throw new Error('it holds other namespaces or another path');
       const kept = this.#masked(settings);
       const missing = this.secrets.reveal === true ? kept.filter(isMasked) : [];
-      return { revision, settings: kept, ageMs, missingSecrets: missing.map(({ key }) => key) };
+      const history = typeof historyId === 'string' && { savedHistoryId: historyId };
+      return { ...history, revision, settings: kept, ageMs, missingSecrets: missing.map(({ key }) => key) };
     } catch (error) {
       if (codeOf(error) !== 'ENOENT') this.#warn('ignoring', error);
       return null;
@@ -43,10 +52,11 @@ export class LastKnownGoodFile {
   }
 
   /** Resolves when this state, or a later one, is on disk. Never rejects. A stale state is dated back by its age. */
-  save({ revision, settings }: ConfigState, staleMs: number = 0): Promise<void> {
+  save({ revision, settings }: ConfigState, staleMs: number = 0, historyId: string | null = null): Promise<void> {
     if (this.#pending === null) this.#writing = this.#writing.then(() => this.#write());
     this.#pending = {
       savedAt: new Date(Date.now() - staleMs).toISOString(),
+      ...(historyId !== null && { historyId }),
       revision,
       settings: this.#masked(settings),
     };

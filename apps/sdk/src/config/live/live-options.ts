@@ -13,7 +13,7 @@ export type LiveOptions<Value> = RevealOptions & {
   readonly validate?: ConfigValidator<Value>;
   /**
    * Puts a valid value into effect: the first one, and each later one before it becomes `value`. Calls are awaited one at a time. If one
-   * throws, the value is rejected and the previous one is applied again.
+   * throws, the previous value is applied again, and the new one is retried with a backoff.
    */
   apply?(this: void, value: Value): unknown;
   /** Asked about once a second while this instance is a canary. Return a boolean: false or a throw aborts the roll-out. */

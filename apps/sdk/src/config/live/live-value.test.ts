@@ -1,3 +1,4 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canaryCandidate, LiveWorld, stateOf, type Settings } from '../../test-support/live-world.js';
 import { openPromise } from '../../test-support/manual-requests.js';
@@ -54,7 +55,7 @@ describe('stored settings', () => {
     ['bad', 'failed', 'bad is invalid'],
     ['b', 'apply b, failed, apply a', 'apply failed: b is broken'],
   ])(
-    'that fail (%s) leave the last valid value, and only a write gets them another try',
+    'that fail (%s) leave the last valid value, and a write gets them another try at once',
     async (text, seen, reason) => {
       const world = new LiveWorld();
       world.broken.add('b');
@@ -64,6 +65,50 @@ describe('stored settings', () => {
       expect([await store(world, 5, 'c'), world.standing]).toEqual(['apply c, show c, accept 5', [5, 5, null]]);
     },
   );
+
+  it('that apply has failed for are tried again, with a backoff and without end', async () => {
+    const world = new LiveWorld();
+    world.broken.add('b');
+    await store(world, 2, 'b');
+    for (const ms of [1_000, 2_000, 4_000, 8_000, 16_000, 30_000, 30_000])
+      expect([await world.seen(ms - 1), await world.seen(1)]).toEqual(['', 'apply b, apply a']);
+    world.broken.clear();
+    expect([await world.seen(30_000), world.standing]).toEqual(['apply b, show b, accept 2', [2, 2, null]]);
+    expect(world.clock.armedTimerCount).toBe(0);
+  });
+
+  it('are tried again after apply has hung', async () => {
+    const world = new LiveWorld();
+    world.apply.mockReturnValueOnce(openPromise().promise);
+    await store(world, 2, 'b');
+    expect(await world.seen(DEFAULT_HOOK_TIMEOUT_MS + 1_000)).toBe('failed, apply a, apply b, show b, accept 2');
+  });
+
+  it('end as the newest valid ones once apply works, whatever has failed before', async () => {
+    const step = fc.record({
+      text: fc.constantFrom('a', 'b', 'c', 'bad'),
+      broken: fc.subarray(['a', 'b', 'c']),
+      isWrite: fc.boolean(),
+      waitMs: fc.constantFrom(0, 1_000, 40_000),
+    });
+    await fc.assert(
+      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 5 }), async (steps) => {
+        const world = new LiveWorld();
+        for (const [index, { text, broken, isWrite, waitMs }] of steps.entries()) {
+          for (const each of broken) world.broken.add(each);
+          await store(world, index + 2, text, isWrite);
+          await world.seen(waitMs);
+          world.broken.clear();
+        }
+        const [newest, shown] = [steps.at(-1)?.text, world.text];
+        await world.seen(30_000);
+        expect(world.text).toBe(newest === 'bad' ? shown : newest);
+        expect(world.apply.mock.lastCall?.[0].text ?? 'a').toBe(world.text);
+        expect([world.standing[2] === null, world.clock.armedTimerCount]).toEqual([newest !== 'bad', 0]);
+      }),
+      { numRuns: 200 },
+    );
+  });
 
   it('may take longer to validate than a hook may', async () => {
     const [world, slow] = [new LiveWorld(), openPromise<Settings>()];
@@ -84,22 +129,19 @@ describe('the last valid value', () => {
     return world;
   }
 
-  it('is applied again after 1, 5 and 30 s if that fails', async () => {
+  it('counts as in effect when a retry applies it', async () => {
     const world = await faulty();
-    for (const ms of [1_000, 5_000, 30_000])
-      expect([await world.seen(ms - 1), await world.seen(1)]).toEqual(['', 'apply a, failed']);
-    expect([world.clock.armedTimerCount, world.text]).toEqual([0, 'a']);
-  });
-
-  it('counts as in effect when that succeeds', async () => {
-    const world = await faulty();
-    world.broken.clear();
-    expect([await world.seen(600_000), world.standing]).toEqual(['apply a', [2, 1, 'apply failed: b is broken']]);
+    expect(await world.seen(1_000)).toBe('apply b, apply a');
+    world.broken.delete('a');
+    expect([await world.seen(2_000), world.standing]).toEqual([
+      'apply b, apply a',
+      [2, 1, 'apply failed: b is broken'],
+    ]);
   });
 
   it('is applied again when other settings are rejected, which keep their own reason', async () => {
     const world = await faulty();
-    expect(await store(world, 3, 'bad')).toBe('failed, apply a, failed, apply a, failed');
+    expect(await store(world, 3, 'bad')).toBe('failed, apply a, failed, apply a');
     world.broken.clear();
     expect([await world.seen(1_000), world.standing]).toEqual(['apply a', [3, 1, 'bad is invalid']]);
   });

@@ -5,6 +5,9 @@ import { contentOf, type FeedState } from './config-feed.js';
 import { asReason, type Hooks } from './hooks.js';
 import type { Standing } from './reader-standing.js';
 
+/** The delays before `apply` is tried again. The last one repeats. */
+const RETRY_DELAYS_MS = [1_000, 2_000, 4_000, 8_000, 16_000, 30_000];
+
 /** The stored settings with candidates laid over them. */
 export type Overlay = { readonly state: FeedState; readonly candidates: readonly CanaryCandidate[] };
 
@@ -12,6 +15,8 @@ type ValueParts<Value extends object> = {
   readonly hooks: Hooks<Value>;
   readonly sleeps: Sleeps;
   readonly changed: (current: Valid<Value>) => void;
+  /** Throws if the new stored settings must not replace the last ones, whatever the validator says. */
+  readonly checkSuccessor?: (last: FeedState, next: FeedState) => void;
   /** Other stored settings are in use now. */
   readonly accepted: (stored: FeedState) => void;
   /** The stored settings cannot be used. */
@@ -36,7 +41,13 @@ export class LiveValue<Value extends object> {
   #judged: { readonly state: FeedState; readonly content: string; reason: string | null } | null;
   #steps: Promise<void> = Promise.resolve();
 
-  /** @param first has been applied */
+  /** @param first has been applied */ /** Whether the judged settings are valid, and only `apply` has failed for them. */
+  #isUnapplied = false;
+  #retry: AbortController | null = null;
+  #retryCount = 0;
+  /** During a retry, the failure that has been reported already. */
+  #repeatedReason: string | null = null;
+
   constructor(
     private readonly parts: ValueParts<Value>,
     first: FeedState & { readonly value: Value },
@@ -88,6 +99,7 @@ export class LiveValue<Value extends object> {
   /** Stops calling hooks. `current` drops its candidates now, because nothing could take them back later. */
   close(): void {
     this.#closed.abort();
+    this.#cancelRetry();
     this.#applied.current = this.#base;
   }
 
@@ -106,8 +118,11 @@ export class LiveValue<Value extends object> {
       return;
     }
     this.#judged = { state, content, reason: null };
+    this.#isUnapplied = false;
+    this.#cancelRetry();
     const { hooks } = this.parts;
     try {
+      this.parts.checkSuccessor?.(this.#base, state);
       const value = await (this.current.candidates.length > 0 ? hooks.validateInTime(state) : hooks.validate(state));
       this.#valid = { ...state, content, candidates: [], value };
     } catch (error) {
@@ -125,7 +140,7 @@ export class LiveValue<Value extends object> {
     } catch (error) {
       if (isNew) this.#reject(error);
       else this.parts.failed(error);
-      if (isNew) this.#valid = this.#base;
+      if (isNew) [this.#valid, this.#isUnapplied] = [this.#base, this.#valid.content === this.#judged?.content];
       this.#applied.show(this.#base);
       await this.#applied.reapply();
     }
@@ -148,8 +163,9 @@ export class LiveValue<Value extends object> {
   }
 
   #reject(error: unknown): void {
-    if (this.#judged !== null) this.#judged.reason ??= this.parts.hooks.reasonOf(error);
-    this.parts.failed(error);
+    const reason = this.parts.hooks.reasonOf(error);
+    if (this.#judged !== null) this.#judged.reason ??= reason;
+    if (reason !== this.#repeatedReason) this.parts.failed(error);
   }
 
   #settle(): void {
@@ -162,6 +178,36 @@ export class LiveValue<Value extends object> {
       content,
       accepted: fault === null ? this.#valid : null,
       reason: faultReason ?? reason,
+    });
+    if (fault === null && !this.#owesStored()) this.#cancelRetry();
+    else if (this.#retry === null) void this.#retryLater();
+  }
+
+  /** A canary goes on with its candidate, and tries the stored settings afterwards. */
+  #owesStored(): boolean {
+    return this.#isUnapplied && this.current.candidates.length === 0;
+  }
+
+  #cancelRetry(): void {
+    this.#retry?.abort();
+    [this.#retry, this.#retryCount] = [null, 0];
+  }
+
+  /** A failure of `apply` may be passing, as a refused connection is. */
+  async #retryLater(): Promise<void> {
+    const { signal } = (this.#retry = new AbortController());
+    const count = this.#retryCount;
+    if (!(await this.parts.sleeps.sleep(RETRY_DELAYS_MS.slice(0, count + 1).at(-1) ?? 0, signal))) return;
+    await this.#enqueue(async () => {
+      if (signal.aborted) return;
+      if (this.#owesStored() && this.#judged !== null) {
+        this.#repeatedReason = this.#judged.reason;
+        await this.#judge(this.#judged.state, true);
+        await this.#useStored(this.#judged.reason === null);
+        this.#repeatedReason = null;
+      } else await this.#applied.reapply();
+      [this.#retry, this.#retryCount] = [null, count + 1];
+      this.#settle();
     });
   }
 }

@@ -7,12 +7,8 @@ import { Hooks } from './hooks.js';
 import { LastKnownGoodFile } from './last-known-good.js';
 import { checkLiveOptions, type LiveConfigParts } from './live-options.js';
 import { LiveSource } from './live-source.js';
+import { checkNotLost, FILE_EPOCH } from './lost-settings.js';
 
-/**
- * The history epoch of a value from the file. It is lower than any cluster's, because a file does not say which history
- * its revision belongs to.
- */
-const FILE_EPOCH = -1;
 /** How long the client may need to leave an endpoint that is silent or cannot serve. */
 const ENDPOINT_PATIENCE_MS = 3_000;
 
@@ -20,10 +16,15 @@ const ENDPOINT_PATIENCE_MS = 3_000;
 export async function openLiveConfig<Value extends object>(given: LiveConfigParts<Value>): Promise<LiveConfig<Value>> {
   checked('config.live', 'path', REQUIRED_TEXT, given.path);
   const parts = { ...given, options: checkLiveOptions(given.options) };
-  const start = await firstValue(parts);
-  return new Promise((resolve) => {
-    const live: LiveConfig<Value> = new LiveConfig(parts, start, () => resolve(live));
-  });
+  const unreserve = parts.options.report === false ? undefined : parts.readers.reserve();
+  try {
+    const start = await firstValue(parts);
+    return new Promise((resolve) => {
+      const live: LiveConfig<Value> = new LiveConfig(parts, start, () => resolve(live));
+    });
+  } finally {
+    unreserve?.();
+  }
 }
 
 async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): Promise<LiveStart<Value>> {
@@ -34,7 +35,7 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
       ? null
       : new LastKnownGoodFile(options.lastKnownGoodFile, [...namespaces, path], options);
   const saved = file === null ? null : await file.load();
-  const { contact } = parts.watches;
+  const { contact, history } = parts.watches;
   const startedAtMs = contact.nowMs();
   // A file that no longer passes the validator is no fallback.
   const [fallback] = saved === null ? [] : await Promise.allSettled([hooks.validate(saved)]);
@@ -44,9 +45,11 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
     const state = await (fallback?.status === 'fulfilled' ? readInTime(parts, feed) : feed.next());
     if (state === null) throw new UnavailableError(`the cluster gave no value in time (${parts.whyUnanswered()})`);
     start.isClusterUp = true;
+    if (saved !== null && fallback?.status === 'fulfilled')
+      checkNotLost({ ...saved, historyEpoch: FILE_EPOCH }, state, history);
     const value = await hooks.validate(state);
     await hooks.apply(value);
-    await file?.save(state, contact.nowMs() - startedAtMs);
+    await file?.save(state, contact.nowMs() - startedAtMs, history.id);
     return { ...start, first: { ...state, value }, isFromFile: false, provenAtMs: startedAtMs };
   } catch (error) {
     feed.stop();
@@ -59,12 +62,12 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
       );
     if (saved === null || fallback?.status !== 'fulfilled') throw error;
     await hooks.apply(fallback.value);
-    const { revision, settings, ageMs } = saved;
+    const { revision, settings, ageMs, savedHistoryId = null } = saved;
     warnOnce(
       'LATCHKEY_STALE_CONFIG',
       `${namespaces.join()}/${path} starts with old values, saved ${Math.ceil(ageMs / 1_000)} s ago in ${options.lastKnownGoodFile}: ${String(error)}`,
     );
-    const first = { revision, settings, historyEpoch: FILE_EPOCH, value: fallback.value };
+    const first = { revision, settings, savedHistoryId, historyEpoch: FILE_EPOCH, value: fallback.value };
     return { ...start, feed: source.feed(), first, isFromFile: true, provenAtMs: startedAtMs - ageMs };
   }
 }

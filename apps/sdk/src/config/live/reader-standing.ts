@@ -1,6 +1,8 @@
 import type { ReaderReport } from '../readers/reader.js';
 import { isLater, type Position } from './config-feed.js';
 
+export type Revisions = Pick<ReaderReport, 'revision' | 'rejectedRevision' | 'reason'>;
+
 /** Whether a reader has accepted the stored settings. */
 export type Standing = {
   /** The position of the last stored settings that the reader has seen. `content` is their fingerprint. */
@@ -40,7 +42,7 @@ export class ReaderStanding {
   }
 
   /** A revision of another history, or of a last-known-good file, counts as 0. */
-  revisions(historyEpoch: number): Pick<ReaderReport, 'revision' | 'rejectedRevision' | 'reason'> {
+  revisions(historyEpoch: number): Revisions {
     const { judged, accepted, reason } = this.standing;
     const limit = this.#lastWrite.historyEpoch === historyEpoch ? this.#lastWrite.revision : Infinity;
     const revisionOf = (position: Position | null): number =>

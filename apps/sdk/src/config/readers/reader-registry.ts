@@ -1,4 +1,5 @@
 import type { WatchFrame } from '@latchkey/contracts';
+import { LatchkeyError } from '../../errors/latchkey-error.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeptLease } from '../../session/kept-lease.js';
 import { RevealedSecrets } from '../secrets/revealed-secrets.js';
@@ -9,6 +10,8 @@ import type { SessionParts } from './retries.js';
 
 /** How long a start waits for its first reports, in case the cluster fails right after the first read. */
 export const REGISTRATION_WAIT_MS = 2_000;
+/** How many reports the cluster takes from one session. */
+const MAX_READERS = 1_000;
 
 export type Registration = {
   /** Resolves when the cluster has stored or refused the first report, or the reader has ended. */
@@ -37,6 +40,7 @@ export class ReaderRegistry {
   readonly #entries = new Map<number, Entry>();
   /** The number of the last reader. Numbers are never reused, so that no assignment can name a later reader. */
   #lastNumber = 0;
+  #reservedCount = 0;
   #session: Session | null = null;
   #isConnected = false;
   readonly #heldBack = new Set<string>();
@@ -44,6 +48,20 @@ export class ReaderRegistry {
   #isClosed = false;
 
   constructor(private readonly parts: RegistryParts) {}
+
+  /**
+   * Keeps room for a reader that is being opened, until the returned function is called.
+   * @throws LatchkeyError TOO_LARGE if the cluster would refuse its report, so that no write could ask it
+   */
+  reserve(): () => void {
+    if (this.#entries.size + this.#reservedCount >= MAX_READERS)
+      throw new LatchkeyError(
+        'TOO_LARGE',
+        `a client has at most ${MAX_READERS} reporting live objects; follow their common folder with one, close some, or connect another client`,
+      );
+    this.#reservedCount += 1;
+    return () => void (this.#reservedCount -= 1);
+  }
 
   add(reader: Reader, label: string): Registration {
     const number = (this.#lastNumber += 1);

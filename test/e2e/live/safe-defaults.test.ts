@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import { coreOf, Fleet } from './fleet.js';
+
+describe('a change listener', () => {
+  it.each([null, 0, 500, 5_000])('that fails after %s ms makes its instance count as rejecting', async (delayMs) => {
+    const fleet = await Fleet.start();
+    const { live } = await fleet.add();
+    const failure = new Error('no pool');
+    live.on('change', ({ value }): unknown => {
+      if (value.max !== 2) return undefined;
+      if (delayMs === null) throw failure;
+      return new Promise((_, reject) => coreOf(fleet.operator).platform.clock.setTimer(delayMs, () => reject(failure)));
+    });
+    const { revision } = await fleet.finish(fleet.config.set('limits/max', 2));
+    if (delayMs !== 5_000)
+      await expect(fleet.finish(fleet.config.waitForInstances(revision))).rejects.toThrow('listener failed: no pool');
+    await fleet.pass(6_000);
+    expect([live.value.max, (await fleet.finish(fleet.config.status())).instances[0]?.state]).toEqual([2, 'rejected']);
+    await fleet.set(3);
+    expect((await fleet.finish(fleet.config.status())).instances).toMatchObject([{ state: 'current', reason: null }]);
+  });
+
+  it('that fails on a canary aborts the roll-out', async () => {
+    const fleet = await Fleet.start();
+    const { live } = await fleet.add();
+    live.on('change', ({ value }): unknown => value.max === 2 && Promise.reject(new Error('no pool')));
+    const { phase } = await fleet.ended(await fleet.roll(2));
+    expect([phase, live.value.max]).toEqual(['aborted', 1]);
+    expect((await fleet.finish(fleet.config.status())).instances).toMatchObject([{ state: 'current' }]);
+  });
+});
+
+it('refuses a live object that the cluster would not list, until there is room', async () => {
+  const fleet = await Fleet.start();
+  const config = (await fleet.finish(fleet.cluster.connect())).config('many');
+  const opening = Array.from({ length: 1_001 }, (_, index) => config.live(`tenant${index}`));
+  const results = await fleet.finish(Promise.allSettled(opening));
+  expect(results.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'TOO_LARGE' } }]);
+  (await opening[0])?.close();
+  await fleet.finish(config.live('last'));
+  expect((await fleet.finish(config.status())).instances).toHaveLength(1_000);
+});
