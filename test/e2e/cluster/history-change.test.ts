@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -6,7 +7,9 @@ import { EventStreamReader } from '../../../apps/server/src/test-support/event-s
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { startMemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
+import { scratchDirectory } from '../../support/scratch.js';
 
+const folder = scratchDirectory();
 const HISTORY_CHANGED = { code: 'COMPACTED', details: { reason: 'historyChanged' } };
 
 type Cluster = { readonly url: string; readonly client: Latchkey; readonly recreate: () => Promise<void> };
@@ -48,6 +51,20 @@ describe('a cluster that is recreated under its clients', () => {
     await config.set('new', 2);
     expect((await changes.next()).value).toMatchObject({ type: 'set', value: 2 });
     expect(reasons).toHaveLength(1);
+  });
+
+  it('does not replace a last-known-good file with nothing, even at a higher revision', async () => {
+    const { url, client, recreate } = await startCluster();
+    await client.config('app').set('checkout', false);
+    const options = { lastKnownGoodFile: join(folder, 'app.json') };
+    (await client.config('app').live('', options)).close();
+    await recreate();
+    for (const value of ['1', '2', '3']) await callNode(url, 'PUT', '/v1/kv/other', { value });
+    await using restarted = await connect({ endpoints: [url] });
+    const live = await restarted.config('app').live('', options);
+    live.on('error', () => undefined);
+    await expect.poll(() => restarted.config('app').status()).toMatchObject({ instances: [{ state: 'rejected' }] });
+    expect(live.value).toEqual({ checkout: false });
   });
 
   it('is noticed by its id when no revision is lower than before', async () => {

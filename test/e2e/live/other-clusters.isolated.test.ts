@@ -26,8 +26,7 @@ class Site {
 
   async restart({ isEmpty = false } = {}): Promise<void> {
     this.#nodes[0]?.crash();
-    // Other random numbers give it another history id.
-    if (isEmpty) this.#nodes[0] = new TestNode(ID, { ...this.#parts, random: () => 0.25 });
+    if (isEmpty) this.#nodes[0] = new TestNode(ID, this.#parts);
     await this.#nodes[0]?.start();
     await this.clock.advance(3_000);
   }
@@ -60,8 +59,6 @@ describe('a live object', () => {
     const live = await configOf(client).live('switches', { lastKnownGoodFile });
     live.on('error', () => undefined);
     await site.restart({ isEmpty: true });
-    // The new history passes the revision of the file.
-    for (const value of ['1', '2', '3']) await site.finish(client.kv.put('other', value));
     const restarted = await configOf(await site.connect()).live('switches', { lastKnownGoodFile });
     restarted.on('error', () => undefined);
     await site.clock.advance(3_000);

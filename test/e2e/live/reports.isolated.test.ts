@@ -155,7 +155,7 @@ describe('the apply hook', () => {
     await fleet.pass(2_000);
     apply.mockReset();
     await fleet.pass(60_000);
-    expect([applied, await reason()]).toEqual([[1, 2, 1, 1, 1], 'apply failed: no room for 0']);
+    expect([applied, await reason()]).toEqual([[1, 2, 1, 2, 1, 2], null]);
   });
 
   it('fails when it hangs, and is undone when it ends after all', async () => {

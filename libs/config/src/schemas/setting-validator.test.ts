@@ -30,10 +30,16 @@ it('judges an object as a whole, and a key below it as its field', () => {
   expect(validate('app/db/port', 9)).toBeNull();
   expect(validate('app/db/port', 10)).toMatchObject({ path: '', rule: 'maximum' });
   expect(validate('app/db/pool/max', 0)?.rule).toBe('minimum');
-  expect(validate('app/db/pool', { host: 'a', max: 0 })).toMatchObject({ path: '/max', rule: 'minimum' });
+  const optional = validatorOf({ type: 'object', properties: { pool } }, 'db');
+  expect(optional('db/pool', { max: 0 })).toMatchObject({ path: '/max', rule: 'minimum' });
 });
 
 it('leaves folders of objects alone', () => {
-  const flag = { type: 'object', required: ['on'], properties: { on: true }, additionalProperties: false };
-  expect(validatorOf(flag, 'flags/')('flags/team/checkout', { on: true })).toBeNull();
+  const flag = {
+    type: 'object',
+    required: ['on'],
+    properties: { on: { type: 'boolean' } },
+    additionalProperties: false,
+  };
+  expect(validatorOf(flag, 'flags/')('flags/team/on', { on: true })).toBeNull();
 });

@@ -18,6 +18,8 @@ export function settingValidator(schema: unknown, validate: SchemaValidator): Se
 
   /** The key is also a field of each folder above it. Only a rule for that very field counts, because a folder need not be meant as an object. */
   const asField: SettingValidator = (value, budget, { key, prefix }) => {
+    // An object with all that the schema requires is meant as one of its own, such as a flag that is named `state`.
+    if (isFolder(value) && validate({}, budget) !== null) return null;
     for (const folder of keysAbove(key).filter((each) => each.startsWith(prefix))) {
       const names = key.slice(folder.length + 1).split('/');
       validatePart ??= compileSchema(schema, { isStored: true, isPartial: true });
