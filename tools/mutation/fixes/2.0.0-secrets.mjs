@@ -5,7 +5,7 @@ export const FIXES_2_0_SECRETS = [
   {
     id: 'import-replaces-secret',
     breaks: "a file's default replaces a password",
-    file: 'libs/node-service/src/config/import-export.ts',
+    file: 'libs/node-service/src/secrets/imported-secrets.ts',
     find: 'if (refused.length === 0) return target;',
     replace: 'if (true) return target;',
     tests: [HISTORIES, '--testNamePattern=an import leaves a secret alone'],

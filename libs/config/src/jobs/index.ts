@@ -19,7 +19,6 @@ export {
   FLAG_FIELDS,
   hiddenSettings,
   isFolder,
-  spellingOf,
   isOverwritten,
   keysAbove,
   MergedLayers,

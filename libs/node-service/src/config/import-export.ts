@@ -30,14 +30,14 @@ import { outputOf } from './job-output.js';
 import { applyPlan, SHOWN_KEY_CHARACTERS } from './planner/planned-change.js';
 import { replacedNotes } from './planner/replaced-values.js';
 import { withinNamespace } from './schema-findings.js';
-import { differences, snapshotAt, type Snapshot } from './snapshots.js';
-import { firstOf, noteAbout } from './planner/warning-text.js';
+import { snapshotAt, type Snapshot } from './snapshots.js';
+import { noteAbout } from './planner/warning-text.js';
 import { FileSecrets } from '../secrets/similar-names/copies-in-file.js';
+import { isBelowSecret, withSecretsSpared } from '../secrets/imported-secrets.js';
 import { keepSecrets, keptNotes, nothingKept, type KeptSecrets } from '../secrets/keep-secrets.js';
 
 const PLACEHOLDER_JSON = Buffer.from(JSON.stringify(SECRET_PLACEHOLDER));
 const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
-const NO_VALUE = /^(null|""|"\$\{.*\}")$/;
 /** A job above these limits counts as large, and is not tried among the quick ones. */
 const MAX_SMALL_FILE_BYTES = 256 * 1024;
 const MAX_SMALL_NAMESPACE_BYTES = 2 * 1024 * 1024;
@@ -116,36 +116,6 @@ export async function importFile(
     warnings: sentences,
     ...(warnings.length > 0 && { warningDetails: warnings }),
   };
-}
-
-/** A file's value for a secret is often a default, an unexpanded variable or empty. The result is what the import stores. @throws WireError */
-function* withSecretsSpared(
-  { request, imported }: Import,
-  current: Snapshot,
-  { target: planned, kept }: { readonly target: Snapshot; readonly kept: KeptSecrets },
-): Steps<Snapshot> {
-  const [target, refused] = [new Map(planned), new Array<string>()];
-  const isSecretAt = (key: string): boolean => isSecretValue(current.get(key) ?? new Uint8Array());
-  for (const { key, before, after } of differences(current, planned)) {
-    yield;
-    if (request.secret === true) {
-      const given = isSecretAt(key) && after !== null ? imported.keys.indexOf(key) : -1;
-      if (given >= 0 && NO_VALUE.test(Buffer.from(valueAt(imported.values, given)).toString())) refused.push(key);
-    } else if (before !== null && after === null && isSecretAt(key)) {
-      target.set(key, before);
-      kept.unchanged.add(key);
-    } else if (before === null ? kept.touched.has(key) || isBelowSecret(current, key) : isSecretAt(key))
-      refused.push(key);
-  }
-  for (const key of kept.touched) kept.rewrites.delete(key);
-  if (refused.length === 0) return target;
-  const advice =
-    request.secret === true
-      ? 'is empty or an unexpanded variable, and would replace a secret'
-      : 'is a secret, or was one, and the file gives a value for it. Take it out of the file, and use "config set --secret"; or import a file of secrets with --secret (secret: true)';
-  throw wireError('INVALID_ARGUMENT', `${request.fileName ?? 'file'}: ${firstOf(refused)} ${advice}`, {
-    field: 'content',
-  });
 }
 
 export const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly ConfigNote[] => [
@@ -327,15 +297,6 @@ function importedValue(
   if (isSecret) return sealed();
   return isSame ? held : plain;
 }
-
-/**
- * Whether a key lies below a secret. A map that a file gives in place of a secret may become one key per field, and
- * those are secrets too.
- */
-const isBelowSecret = (current: Snapshot, key: string): boolean =>
-  Array.from(key.matchAll(/\//g), ({ index }) => current.get(key.slice(0, index))).some(
-    (parent) => parent !== undefined && isSecretValue(parent),
-  );
 
 /** @throws WireError */
 export async function exportFile(
