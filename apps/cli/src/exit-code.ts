@@ -19,7 +19,7 @@ export const EXIT_CODE = {
   unauthenticated: 8,
   /** No role of the caller permits the request. */
   permissionDenied: 9,
-  /** A check or roll-out was aborted, a plan was not accepted, or `--strict` met a warning; nothing was stored. */
+  /** A write of settings was refused, a check or roll-out was aborted, or a plan was not accepted; nothing was stored. */
   aborted: 10,
   /** The change is stored, but an instance does not use it. */
   notAccepted: 11,

@@ -44,7 +44,7 @@ export type ErrorCode =
   | 'UPGRADE_REQUIRED'
   /** No running instance reads the settings that a check or roll-out would change. */
   | 'NO_INSTANCES'
-  /** A write with `strict` has warnings, which `details.warnings` lists. Nothing was written. */
+  /** The review of a write of settings has refused it, for the reasons in `details.warnings`. `details.canForce`: `force` lifts them. */
   | 'STRICT_REFUSED'
   | 'CANCELLED'
   /** Nothing was done: no leader, stopping. */

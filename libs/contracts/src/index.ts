@@ -183,6 +183,7 @@ export {
   MAX_FINDINGS_BYTES,
   MAX_REASON_BYTES,
 } from './limits.js';
+export { alteredText } from './altered-text.js';
 export { needsReview, warned, WARNING_CODES } from './plan.js';
 export type { ConfigNote, ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from './plan.js';
 export { shellWord } from './shell-word.js';

@@ -119,6 +119,8 @@ export type RolloutAssignment = {
   readonly startRevision: number;
   /** How long the instance has for its answer. Given only by a cluster that takes reports with `readers` and findings. */
   readonly timeoutMs?: number;
+  /** The answer should have `declared`. */
+  readonly wantsDeclared?: boolean;
   /** The readers that take part. The list grows when one opens. */
   readonly readers: readonly number[];
   /** The changes that touch those readers. Values are as they would be stored; null deletes. */

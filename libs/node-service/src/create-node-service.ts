@@ -13,6 +13,8 @@ import { HeldReports } from './cluster/held-reports.js';
 import { Proposer } from './cluster/proposer.js';
 import { SchemaChecker } from './config/schema-checker.js';
 import { SessionOrder } from './config/session-order.js';
+import { auditForce } from './config/write-check/audit-force.js';
+import { WriteCheck } from './config/write-check/write-check.js';
 import { ValidatingProposer } from './config/validating-proposer.js';
 import { EarlyRenewals } from './early-renewals/early-renewals.js';
 import { LoadGate } from './early-renewals/load-gate.js';
@@ -49,7 +51,7 @@ import type { AccessControl } from './auth/access-control.js';
 import { attachAccess } from './auth/attach-access.js';
 import { AuthAdministration } from './auth/auth-administration.js';
 import { ANONYMOUS, type Principal } from './auth/principal.js';
-import { attachPlans, attachRollouts } from './rollouts/attach-rollouts.js';
+import { attachPlans, attachRollouts, type AttachedRollouts } from './rollouts/attach-rollouts.js';
 import { excuseNewcomers } from './rollouts/departed-newcomers.js';
 import { HoldWatches } from './locks/hold-watches.js';
 
@@ -128,8 +130,8 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const locks = acquisitions.view;
   const problems = new ProblemFinder(node, clock, locks, options.longHolds);
   attachCompactor(core);
-  const { watches: rollouts, rollCall } = attachRollouts(core, attachLessor(core));
-  const settings = configParts(core, past, parts);
+  const { watches: rollouts, ...asking } = attachRollouts(core, attachLessor(core), { nodeId: options.nodeId, random });
+  const settings = configParts(core, past, parts, asking);
   const watchHub = attachWatchHub(core, settings.config);
 
   const { identityLimits = DEFAULT_IDENTITY_LIMITS } = options;
@@ -145,7 +147,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     locks,
     waits: problems.waits,
     leases,
-    rollCall,
+    ...asking,
     acquisitions,
     clock,
     random,
@@ -224,6 +226,7 @@ function configParts(
   core: Core,
   past: PastValues,
   { random, configJobs: jobs = inProcessJobs(new ValidatorCache()) }: NodeServiceParts,
+  asking: Pick<AttachedRollouts, 'questions' | 'returning'>,
 ): Pick<ExecutorParts, 'proposer' | 'config' | 'readBarrier'> {
   const { node, clock, options: limits } = core;
   const { reader } = node.state;
@@ -236,7 +239,26 @@ function configParts(
   const checker = new SchemaChecker({ reader, sealer, jobs, scheduler: schedulerOf(clock) });
   const secrets = new SecretWrites(sealer, reader, readBarrier, schedulerOf(clock));
   const order = new SessionOrder(clock);
-  const proposer = new ValidatingProposer({ proposer: core.proposer, reader, checker, secrets, order });
+  const writeCheck = new WriteCheck({
+    ...asking,
+    reader,
+    clock,
+    readBarrier,
+    isBehind: () => {
+      const { role, appliedIndex, lastLogIndex } = node.replica.status();
+      return role !== 'leader' && appliedIndex < lastLogIndex;
+    },
+    mayOf: ({ credential = '' }) => core.access.guard({ credential }, []).may,
+  });
+  const proposer = new ValidatingProposer({
+    proposer: core.proposer,
+    reader,
+    checker,
+    secrets,
+    order,
+    writeCheck,
+    auditForce: (command, origin, revision) => auditForce({ ...core, reader }, command, { ...origin, revision }),
+  });
   return {
     proposer,
     readBarrier,

@@ -111,7 +111,9 @@ export type { Actor, AuthReader } from './auth/auth-state.js';
 export { ADMIN_ONLY, leaseNeed, meets, queueNeed, type Need } from './auth/needs.js';
 export { isChangeCommand, type ChangeCommand } from './commands.js';
 export type { Audience } from './rollouts/audience.js';
-export { needsOfAudience } from './rollouts/audience-grants.js';
+export { audienceFor, needsOfAudience } from './rollouts/audience-grants.js';
+export { holds } from './apply/comparisons.js';
+export { namespacePrefixOf } from './config/command-types.js';
 export type { StartCommand } from './rollouts/command-types.js';
 export {
   ChangedNames,

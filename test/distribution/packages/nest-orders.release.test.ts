@@ -130,7 +130,7 @@ describe('examples/nest-orders on two replicas and three nodes', () => {
     await frozen.process.printed(new RegExp(`parcel for order ${shipped}`));
     frozen.process.child.kill('SIGSTOP');
 
-    await admin.config('orders').set('partnerDelayMs', 0);
+    await admin.config('orders').set('partnerDelayMs', 0, { force: true });
     expect(await post(other, `/${cancelled}/cancel`)).toMatchObject({ status: 201 });
     await expect.poll(() => stored(shipped)).toEqual(shippedBy(other, shipped));
     frozen.process.child.kill('SIGCONT');

@@ -34,11 +34,11 @@ const SCRIPT: readonly (readonly [string, number])[] = [
   ['locks held --json', 0],
   [`lease revoke ${LEASE}`, 0],
   ['locks held', 0],
-  // One instance reads `fleet/limits`, and accepts only numbers.
+  // One instance reads `fleet/limits`, accepts only numbers, and cannot apply 13.
   ['config set fleet/limits/max 1 --if-accepted', 0],
   ['config set fleet/limits/max many --if-accepted', 10],
   ['config set fleet/limits/max 2 --rollout 100% --bake 0s', 0],
-  ['config set fleet/limits/max many --wait', 11],
+  ['config set fleet/limits/max 13 --wait', 11],
   ['config undo fleet --wait', 0],
   ['config status fleet --json', 0],
   ['config namespaces', 0],
@@ -84,7 +84,12 @@ export async function playCliScript(cast: Cast): Promise<Transcript> {
   await httpCall(url, { method: 'POST', path: '/v1/leases', body: { id: LEASE, ttlMs: 3_600_000 } });
   await httpCall(url, { method: 'POST', path: '/v1/locks/held/acquire', body: { lease: LEASE } });
   await using instance = await sdk.connect({ endpoints: [url], clientName: 'orders', sessionTtlMs: 60_000 });
-  await instance.config('fleet').live('limits', { validate: z.object({ max: z.int().optional() }) });
+  await instance.config('fleet').live('limits', {
+    validate: z.object({ max: z.int().optional() }),
+    apply: ({ max }) => {
+      if (max === 13) throw new Error('unlucky');
+    },
+  });
 
   const outputOf = async (args: readonly string[], exitCode = 0): Promise<string> => {
     const { code, stdout, stderr } = await runCli([url], args, cli);

@@ -51,8 +51,9 @@ it('is listed as an instance, rejects a bad setting and tries a good one as a ca
   await expect(bad.done()).rejects.toBeInstanceOf(sdk.RolloutAbortedError);
   await (await config.rollout([{ key: 'limits/max', value: 1 }], { stages: [1], bakeMs: 0 })).done();
   expect(live.value.max).toBe(1);
-  const { revision } = await config.set('limits/max', 'many');
-  await expect(config.waitForInstances(revision)).rejects.toBeInstanceOf(sdk.NotAcceptedError);
+  await expect(config.set('limits/max', 'many')).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
+  await expect(config.set('limits/mxa', 2)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
+  await config.waitForInstances((await config.set('limits/max', 2)).revision);
   await config.undo();
   expect((await config.get('limits/max'))?.value).toBe(1);
 });

@@ -61,7 +61,7 @@ async function textsFor(config: ConfigClient): Promise<string> {
 }
 
 it("an instance's text reaches only callers who may read all that it can", async () => {
-  await admin.config('payments').set('limits/rate', 'MARKER');
+  await admin.config('payments').set('limits/rate', 'MARKER', { force: true });
   const service = await clientOf('layered', 'read base', 'read payments');
   (await service.layers(['base', 'payments']).live('limits', { validate: quoting(JSON.stringify) })).on(
     'error',
@@ -87,7 +87,7 @@ it('hidden text names the grants on checkpoints and results that the caller lack
 });
 
 it.each(['live', 'get'])('a validator does not pass on a secret that its client has revealed by %s', async (way) => {
-  await admin.config(way).set('db/password', 'MARKER', { secret: true });
+  await admin.config(way).set('db/password', 'MARKER', { secret: true, force: true });
   const config = (await clientOf(`revealing-${way}`, `reveal ${way}`)).config(way);
   const secret = await (way === 'live'
     ? config.live('db', { reveal: true })

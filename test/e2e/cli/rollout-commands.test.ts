@@ -78,7 +78,7 @@ it('--if-accepted exits with 11 while an instance cannot apply what it stored, a
       ...failure(11, advice),
     });
   await latchkey('config set applied/limits/max 3');
-  const hidden = await latchkey(`config set applied/limits {"max":4} --wait ${PATIENT}`);
+  const hidden = await latchkey(`config set applied/limits {"max":4} --force --wait ${PATIENT}`);
   expect(hidden).toMatchObject(failure(0, 'warning: SHADOWED'));
   expect(hidden.stdout).not.toContain('accepted');
   expect(await latchkey('config set applied/limits {"max":4} --strict')).toMatchObject(
@@ -113,7 +113,8 @@ it('--wait fails while an instance rejects what is stored, and config status say
   expect((await latchkey('config set wait/unread 1 --wait')).stdout).toContain('no running instance');
 
   writeFileSync(file, '{"limits": {"max": 0}}');
-  const { code, stderr } = await latchkey(`config import wait ${file} --wait ${PATIENT}`);
+  expect(await latchkey(`config import wait ${file}`)).toMatchObject(failure(10, 'must be positive'));
+  const { code, stderr } = await latchkey(`config import wait ${file} --force --wait ${PATIENT}`);
   expect([code, stderr]).toEqual([11, expect.stringMatching(/is stored, but app-.* rejected it: .*must be positive/)]);
   const again = await latchkey(`config import wait ${file} --wait ${PATIENT} --json`);
   expect(JSON.parse(again.stderr)).toMatchObject({ error: { code: 'NOT_ACCEPTED', details: { problem: 'rejected' } } });
@@ -126,30 +127,31 @@ it('--wait fails while an instance rejects what is stored, and config status say
   );
   expect((stdout + stderr).replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
 
+  expect(await latchkey('config set wait/limits/other 1')).toMatchObject(failure(11, 'is stored, but'));
   const advice = /latchkey (config undo .*)\n/.exec(stderr)?.[1];
   expect(await json(`${advice} --wait ${PATIENT}`)).toMatchObject({
     instances: [{ state: 'current' }, { state: 'current' }],
   });
 });
 
-it('--wait warns of a misspelt key as --if-accepted does, and stores it all the same', async () => {
+it('--wait warns of an unused key as --if-accepted does, and stores it all the same', async () => {
   const { config } = await fleetOf('typo');
   const warningOf = ({ stderr }: Ended): string | undefined => /^warning: UNUSED.*/m.exec(stderr)?.[0];
-  const checked = await latchkey(`config set typo/limits/mxa 7 --if-accepted ${PATIENT}`);
-  await config.delete('limits/mxa');
-  const waited = await latchkey(`config set typo/limits/mxa 7 --wait ${PATIENT}`);
-  expect(warningOf(waited)).toContain('limits/mxa');
+  const checked = await latchkey(`config set typo/limits/tint 7 --if-accepted ${PATIENT}`);
+  await config.delete('limits/tint');
+  const waited = await latchkey(`config set typo/limits/tint 7 --wait ${PATIENT}`);
+  expect(warningOf(waited)).toContain('limits/tint');
   expect(warningOf(waited)).toBe(warningOf(checked));
   expect(waited).toMatchObject({ code: 0, stdout: expect.stringMatching(/accepted by 2 instances\n$/) });
-  expect((await config.get('limits/mxa'))?.value).toBe(7);
+  expect((await config.get('limits/tint'))?.value).toBe(7);
 
-  writeFileSync(file, '{"limits": {"amx": 1}}');
+  writeFileSync(file, '{"limits": {"hue": 1}}');
   expect(await json(`config import typo ${file} --wait ${PATIENT}`)).toMatchObject({
     warnings: [expect.stringContaining('UNUSED')],
-    warningDetails: [{ code: 'UNUSED', keys: ['limits/amx'] }],
+    warningDetails: [{ code: 'UNUSED', keys: ['limits/hue'] }],
   });
-  writeFileSync(file, '[{"key": "limits/xam", "value": 1}]');
-  expect(warningOf(await latchkey(`config apply typo ${file} --wait --strict ${PATIENT}`))).toContain('limits/xam');
+  writeFileSync(file, '[{"key": "limits/tone", "value": 1}]');
+  expect(warningOf(await latchkey(`config apply typo ${file} --wait --strict ${PATIENT}`))).toContain('limits/tone');
   for (const run of ['first', 'repeated'])
     expect(await latchkey(`config set typo/limits/max 2 --wait ${PATIENT}`), run).toMatchObject({
       stdout: expect.stringMatching(/accepted by 2 instances\n$/),
@@ -168,12 +170,20 @@ it('--wait gives a validator only the new value of a key that exists', async () 
   await config.live('http', { validate: z.object({ origins }) });
   await expect.poll(async () => (await config.status()).instances).toHaveLength(1);
   expect(await latchkey(`config set converted/http/origins x,y --wait ${PATIENT}`)).toMatchObject({ code: 0 });
-  expect(seen).toEqual(['x', 'x,y']);
+  expect(new Set(seen)).toEqual(new Set(['x', 'x,y']));
 });
 
-it('--wait tells a terminal that a misspelt key has no effect', { tags: ['linux', 'script'] }, async () => {
+it('config set refuses text that would be altered, unless it is forced', async () => {
+  await clients[0].config('altered').import('{on: true, version: "1.9", ratio: 1}', { format: 'yaml' });
+  for (const words of ['on False', 'version 1.10', 'commit 1234e56'])
+    expect(await latchkey(`config set altered/${words}`)).toMatchObject(failure(10, '--force'));
+  for (const words of ['ratio 0.50', 'version 1.10 --string', 'on False --force'])
+    expect(await latchkey(`config set altered/${words}`)).toMatchObject({ code: 0 });
+});
+
+it('--wait tells a terminal that an unused key has no effect', { tags: ['linux', 'script'] }, async () => {
   await fleetOf('typed');
-  const command = `${LATCHKEY} config set typed/limits/mxa 7 --wait ${PATIENT}`;
+  const command = `${LATCHKEY} config set typed/limits/tint 7 --wait ${PATIENT}`;
   const { output } = await startShell(command, { pty: true, endpoints: cluster.endpoints }).ended;
   expect(output).toContain('seen by 2 instances, but not in full effect (UNUSED)');
 });

@@ -30,7 +30,7 @@ describe('live configuration', () => {
     await config.set('limits/max', 5);
     const live = await config.live('limits', { validate });
     const reported = new Promise((resolve) => live.on('error', resolve));
-    await config.set('limits/max', 0);
+    await config.set('limits/max', 0, { force: true });
     expect(await reported).toMatchObject({ violations: [{ path: '/max' }] });
     await cluster.advanceTime(3_000);
     expect(live.value).toEqual({ max: 5, burst: 2 });

@@ -25,7 +25,7 @@ it('puts a stuck lock and a rejected setting first, and leads to their remedies'
   const ui = await Dashboard.open(`${cluster.url('n1')}/ui/`);
   await ui.shows('No problems with locks');
 
-  await holder.config('shop').set('limit', -1);
+  await holder.config('shop').set('limit', -1, { force: true });
   await ui.link('Open the namespace').click();
   await ui.link('Undo a recent change').waitFor();
   await ui.expectAccessible();

@@ -61,7 +61,7 @@ it('lists instances, and shows which of them rejected a saved value', async () =
   await ui.page.getByRole('row', { name: 'orders' }).getByRole('link').click();
   await ui.expectRows('Sessions', [new RegExp(` \\| orders ${PLACE} \\| `)]);
 
-  await operator.config('payments').set('limits/max', 0);
+  await operator.config('payments').set('limits/max', 0, { force: true });
   await ui.goTo('Configuration');
   await ui.page.getByRole('link', { name: /^payments .*problem$/ }).click();
   await ui.shows('Read by 2 instances; 2 rejected an update');

@@ -65,7 +65,7 @@ describe('what opens during a roll-out', () => {
     },
   );
 
-  it.each(['is slow', 'dies'])(
+  it.each(['is slow', 'stops', 'dies'])(
     'is waited for after the promotion, which fails only if it dies: it %s',
     async (fate) => {
       const { fleet, rollout } = await baking(1, [1]);
@@ -78,7 +78,8 @@ describe('what opens during a roll-out', () => {
       );
       await fleet.ended(rollout);
       await fleet.pass(1_000);
-      if (fate === 'dies') await fleet.finish(client.close());
+      if (fate === 'stops') await fleet.finish(client.close());
+      if (fate === 'dies') await fleet.cluster.expireSession(client);
       expect(await fleet.finish(done)).toBe(fate === 'dies' ? 'gone' : 'promoted');
     },
   );

@@ -87,9 +87,9 @@ export class Fleet {
     return { client, live, ...records };
   }
 
-  /** Returns the write's revision, once the instances have reacted. */
+  /** Stores the value whatever the instances think of it. Returns the write's revision, once the instances have reacted. */
   async set(value: unknown, key: string = 'limits/max', namespace: string = 'app'): Promise<number> {
-    const { revision } = await this.finish(this.operator.config(namespace).set(key, value));
+    const { revision } = await this.finish(this.operator.config(namespace).set(key, value, { force: true }));
     await this.pass(STEP_MS);
     return revision;
   }

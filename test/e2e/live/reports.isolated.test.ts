@@ -54,7 +54,7 @@ describe('the report of a live object', () => {
     const { changes, client } = await fleet.add({ layers: ['base', 'app'] });
     const nested = await fleet.finish(client.layers(['base']).live('pool/http'));
     for (const [path, write] of [
-      ['limits', () => base.set('limits/max', 9)],
+      ['limits', () => base.set('limits/max', 9, { force: true })],
       ['limits', () => base.delete('limits/max')],
       ['pool/http', () => base.set('pool', { http: { size: 2 } })],
     ] as const) {

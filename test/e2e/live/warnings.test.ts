@@ -25,8 +25,8 @@ describe('the warnings of every write', () => {
     for (const write of [
       () => config.set('flag', { state: 'ENABLED' }),
       () => config.delete('flag'),
-      () => config.set('flag', off, { comment: 'as a change' }),
-      () => config.rollout([set('flag', off)], { stages: [] }),
+      () => config.set('flag', off, { force: true }),
+      () => config.rollout([set('flag', off)], { stages: [], force: true }),
     ])
       expect(codes(await fleet.finish<Parameters<typeof codes>[0]>(write()))).toEqual(['SHADOWED flag']);
     await fleet.pass(1_000);
@@ -40,7 +40,7 @@ describe('the warnings of every write', () => {
     const fleet = await Fleet.start();
     await fleet.set(7, 'limits/max', 'team');
     await fleet.add({ layers: ['app', 'team'] });
-    expect(codes(await fleet.finish(fleet.config.set('limits/max', 2)))).toEqual(['SHADOWED limits/max']);
+    expect(codes(await fleet.finish(fleet.config.set('limits/max', 2, { force: true })))).toEqual(['SHADOWED limits/max']);
     expect(codes(await fleet.finish(fleet.config.set('limits/min', 2)))).toEqual([]);
     await fleet.finish(fleet.operator.config('team').rollout([set('limits/min', 9)], { stages: [1] }));
     expect(codes(await fleet.finish(fleet.config.set('limits/min', 3)))).toEqual(['SHADOWED limits/min']);

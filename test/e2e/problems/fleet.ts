@@ -125,7 +125,7 @@ export class Fleet {
     const { chance, model } = this;
     const config = operator.config(namespace);
     const set = async (key: string, value: number): Promise<void> => {
-      while ((await config.set(key, value).catch(() => null)) === null) await this.sleep(100);
+      while ((await config.set(key, value, { force: true }).catch(() => null)) === null) await this.sleep(100);
     };
     const rollOut = (value: number) => (): Promise<unknown> =>
       config

@@ -24,7 +24,7 @@ it('has one list in the route, the metrics, the CLI and doctor, whose command en
   await expect.poll(async () => (await runCli(endpoints, ['problems'])).code).toBe(0);
   expect(await countsOf(cluster.url('n1'))).toEqual({ lock: 0, setting: 0, job: 0, partitions: 0 });
 
-  const { revision } = await client.config('billing').set('limit', -1);
+  const { revision } = await client.config('billing').set('limit', -1, { force: true });
   const fail = (): never => {
     throw new Error('no \x1b[31mbank');
   };
@@ -56,7 +56,7 @@ it('blames the layer with the bad value, and offers a rollback after several cha
   onTestFinished(() => client.close());
   await client.config('shared').set('limit', 5);
   (await client.layers(['shared', 'shop']).live('', { apply, reveal: true })).on('error', () => undefined);
-  await client.config('shared').set('limit', -1);
+  await client.config('shared').set('limit', -1, { force: true });
   await client.config('shop').set('colour', 'red');
   await client.config('shared').set('region', 'eu');
   const command = expect.stringMatching(/^latchkey config rollback shared --to \d+ --dry-run$/);
@@ -72,7 +72,7 @@ it('gives neither name nor cause to a token that may not read it, and a secret t
     settings: { LATCHKEY_ENCRYPTION_KEYS: `k:${btoa('k'.repeat(32))}` },
   });
   const client = await billing([cluster.url], cluster.adminToken);
-  await client.config('billing').set('limit', 'hunter2', { secret: true });
+  await client.config('billing').set('limit', 'hunter2', { secret: true, force: true });
   const seenBy = async (identity: string, grants?: readonly Grant[]): Promise<string> => {
     const headers = bearer((await cluster.issue(identity, grants)).token);
     const read = async (path: string): Promise<string> => (await fetch(cluster.url + path, { headers })).text();

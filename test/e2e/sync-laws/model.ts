@@ -142,8 +142,8 @@ export class Model {
     const comment = imitatesSync ? `[sync ${this.stage.prefix}${namespace}.yaml] copied` : 'incident';
     await this.stage.byHand(namespace, (config) =>
       value === undefined
-        ? config.delete(key, { comment })
-        : config.set(key, value, { comment, ...(type === 'secret' && { secret: true }) }),
+        ? config.delete(key, { comment, force: true })
+        : config.set(key, value, { comment, force: true, ...(type === 'secret' && { secret: true }) }),
     );
     const others = this.edits.filter((each) => each.namespace !== namespace || each.key !== key);
     this.edits = value === undefined && !this.isInFile(edit) ? others : [...others, edit];

@@ -102,8 +102,7 @@ export async function planFolder(
     emptied: emptied.map(({ file }) => file.fileName),
     isAccepted:
       !isInConflict &&
-      !instances.some(hasFailed) &&
-      !misspellings.some(({ isRefused }) => isRefused) &&
+      (job.context.force === true || !(instances.some(hasFailed) || misspellings.some(({ isRefused }) => isRefused))) &&
       emptied.length === 0,
   };
 }

@@ -9,7 +9,7 @@ export type SyncJob = SettingsFolder & {
   /** By namespace, the hand edits that give way to the files. */
   readonly overwrite: ReadonlyMap<string, true | readonly string[]>;
   readonly allowEmpty: boolean;
-  readonly context: Pick<SyncContext, 'author' | 'comment' | 'source' | 'takeOver'>;
+  readonly context: Pick<SyncContext, 'author' | 'comment' | 'force' | 'source' | 'takeOver'>;
   readonly rollout: RolloutPlan;
 };
 

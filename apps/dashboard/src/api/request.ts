@@ -1,4 +1,4 @@
-import type { ErrorBody } from '@latchkey/contracts';
+import type { ConfigWarning, ErrorBody } from '@latchkey/contracts';
 
 /** Relative to the page, so that a proxy's path prefix is kept. `fetch` refuses the user and password that `href` may have. */
 export const API_ROOT = new URL('../v1/', location.origin + location.pathname);
@@ -43,7 +43,10 @@ export function withJson(fields: object, name: string, json: string): string {
   return `{${others}${others === '' ? '' : ','}"${name}":${json}}`;
 }
 
-/** @throws ApiError, or Error if no response came from the node */
+const forceQuestion = (reasons: readonly ConfigWarning[]): string =>
+  `Nothing was written: ${reasons.map(({ message }) => message).join('\n')}\n\nForce it? The history will record that.`;
+
+/** Offers to force a write of settings that the node refuses. @throws ApiError, or Error if no response came from the node */
 export async function request<Result>(path: string, options: RequestOptions = {}): Promise<Result> {
   const { method = 'GET', query = {}, body = null, ifMatch, keepalive = false } = options;
   const url = new URL(path, API_ROOT);
@@ -62,6 +65,13 @@ export async function request<Result>(path: string, options: RequestOptions = {}
   );
   const json = await response?.json().catch(() => undefined);
   if (response?.ok === true && json !== undefined) return json;
+  if (json?.details?.canForce === true && confirm(forceQuestion(json.details.warnings)))
+    return request(
+      path,
+      body === null
+        ? { ...options, query: { ...query, force: true } }
+        : { ...options, body: `{"force":true,${body.slice(1)}` },
+    );
   if (typeof json?.code === 'string') throw new ApiError(json);
   if (response?.status === 401 || response?.status === 403)
     throw new Error(`A proxy refused the request (HTTP ${response.status}). Reload the page to sign in to it.`);

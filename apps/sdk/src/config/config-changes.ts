@@ -25,6 +25,11 @@ export type ConfigChangeOptions = {
   readonly ifLockHeld?: { readonly name: string; readonly fencingToken: number };
   /** Stores nothing if there is a warning, and fails with the code STRICT_REFUSED. Needs the permission `read` too. */
   readonly strict?: boolean;
+  /**
+   * Writes even if a running reader rejects the change, no reader would see it, or its text is altered. Each of these fails with the
+   * code STRICT_REFUSED otherwise. The history and the audit log record it.
+   */
+  readonly force?: boolean;
 };
 
 /** One write of an atomic change. `ifRevision`: the entry's revision that must be current; 0 if it must not exist. `replace` also deletes the keys below. */
@@ -108,12 +113,15 @@ export type ConfigImportOptions = ConfigChangeOptions &
 
 /** Whether any change option is set. If none is, a write is a plain put or delete. */
 export const hasChangeOptions = (options: ConfigChangeOptions): boolean =>
-  Boolean(options.strict) || Object.keys(options).some((name) => ['author', 'comment', 'ifLockHeld'].includes(name));
+  Boolean(options.strict) ||
+  Boolean(options.force) ||
+  Object.keys(options).some((name) => ['author', 'comment', 'ifLockHeld'].includes(name));
 
-/** Reduces a lock to the fields that are sent. `strict: false` is left out, because a plain put or delete has no such field. */
+/** Reduces a lock to the fields that are sent. A flag that is false is left out, because a plain put or delete has no such field. */
 export function wireOptions<Options extends ConfigChangeOptions>(given: Options): Options & ChangeContext {
   const options = { ...given };
   if (!options.strict) Reflect.deleteProperty(options, 'strict');
+  if (!options.force) Reflect.deleteProperty(options, 'force');
   if (!Object.hasOwn(options, 'ifLockHeld')) return options;
   // `tryAcquire` gives null, which must not pass for "no condition".
   if (!options.ifLockHeld)

@@ -37,7 +37,7 @@ export type ExportOptions = {
 };
 
 const READ = { ...CONSISTENCY_RULES, reveal: FLAG, mask: FLAG };
-const CHANGE = { author: CHECKED_LATER, comment: CHECKED_LATER, ifLockHeld: CHECKED_LATER, strict: FLAG };
+const CHANGE = { author: CHECKED_LATER, comment: CHECKED_LATER, ifLockHeld: CHECKED_LATER, strict: FLAG, force: FLAG };
 const WRITE = { ...CHANGE, ifRevision: CHECKED_LATER };
 const PLAN = { ...CHANGE, check: CHECKED_LATER, timeoutMs: CHECKED_LATER };
 const REVIEW = { ...PLAN, dryRun: CHECKED_LATER, rollout: CHECKED_LATER };

@@ -86,10 +86,11 @@ export class ConfigController {
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
     @KeyParam() key: string,
-    @QueryFields() { strict, ...note }: DeleteConfigQuery,
+    @QueryFields() { strict, force, ...note }: DeleteConfigQuery,
     @WriteConditions() options: WriteOptions,
   ): Promise<Json<'Deleted'>> {
-    return this.config.delete(requests, { ...note, namespace, key, strict: strict === 'true' }, options);
+    const flags = { strict: strict === 'true', force: force === 'true' };
+    return this.config.delete(requests, { ...note, namespace, key, ...flags }, options);
   }
 
   @Get(':key/history')

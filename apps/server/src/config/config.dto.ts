@@ -47,6 +47,8 @@ export class RevealQuery {
 
 const STRICT = 'Stores nothing if there is a warning. Needs the read permission too.';
 
+const FORCE = 'Writes even if a reader rejects the change, none would see it, or its text is altered.';
+
 export class ChangeNote {
   @OptionalField() @IsText('Recorded in the history.') author?: string;
   @OptionalField() @IsText('Recorded in the history.') comment?: string;
@@ -54,10 +56,12 @@ export class ChangeNote {
 
 export class DeleteConfigQuery extends ChangeNote {
   @OptionalField() @IsFlagText(STRICT) strict?: string;
+  @OptionalField() @IsFlagText(FORCE) force?: string;
 }
 
 export class GuardedChange extends ChangeNote {
   @OptionalField() @IsFlag(STRICT) strict?: boolean;
+  @OptionalField() @IsFlag(FORCE) force?: boolean;
 
   /** The node service validates its fields. Null is refused, so that a guard is never skipped by mistake. */
   @ValidateIf((_, value) => value !== undefined)

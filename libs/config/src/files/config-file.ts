@@ -43,6 +43,8 @@ export type ParsedConfigFile = {
   /** The settings that the file lists as secret. Absent if there are none. */
   readonly markedKeys?: readonly string[];
   readonly warnings: readonly string[];
+  /** Those of the warnings that are about text which is not stored as typed. Absent if there are none. */
+  readonly alterations?: readonly string[];
   /** With `isUnchanged`: the warnings about how a value is spelt that stays as it is. They are not in `warnings`. */
   readonly spellings?: readonly string[];
 };
@@ -124,9 +126,11 @@ export function readConfigFile(
   if (areFlags) warnOfPlainImport(file, settings, kept);
   else warnOfClashes(file, settings, kept);
   const markedKeys = marks.among(settings, secretKeys);
+  const alterations = file.alterations(current);
   return {
     settings,
     replacedKeys: replaced,
+    ...(alterations.length > 0 && { alterations }),
     ...(markedKeys.length > 0 && { markedKeys }),
     ...(isUnchanged === undefined
       ? { warnings: file.warnings() }

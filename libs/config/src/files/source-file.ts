@@ -7,7 +7,13 @@ import { MAX_KEPT_WARNINGS, MAX_MESSAGE_CHARACTERS, MAX_WARNINGS } from './limit
 export type Position = number | { readonly line: number };
 
 /** `path` leads from the top of the file to the value that it is about, if it is about one. */
-type Warning = { readonly cause: string; readonly position: Position | undefined; path?: readonly string[] };
+type Warning = {
+  readonly cause: string;
+  readonly position: Position | undefined;
+  path?: readonly string[];
+  /** Whether the value differs from its text, given the stored value that it replaces. */
+  readonly isAltered?: (held: unknown) => boolean;
+};
 
 const placeOf = (position: Position): number => (typeof position === 'number' ? position : -position.line);
 
@@ -67,8 +73,25 @@ export class SourceFile {
 
   /** Reports something that is valid but may not be what the author meant. */
   warn(cause: string, position?: Position, path?: readonly string[]): void {
-    if (this.#warnings.length > MAX_KEPT_WARNINGS) return;
-    const warning = { cause, position, ...(path && { path }) };
+    if (this.#warnings.length <= MAX_KEPT_WARNINGS) this.#add({ cause, position, ...(path && { path }) });
+  }
+
+  /** Reports a value that is not stored as it was typed. Only a forced write takes it. */
+  alters(cause: string, position?: Position, isAltered: (held: unknown) => boolean = () => true): void {
+    // Harmless warnings must not crowd out this one.
+    if (this.#warnings.length <= MAX_KEPT_WARNINGS || isAltered(undefined)) this.#add({ cause, position, isAltered });
+  }
+
+  /** The messages about the values that are altered. */
+  alterations(current: ReadonlyMap<string, unknown>): readonly string[] {
+    return this.#warnings
+      .filter(({ isAltered, path = [] }) => isAltered?.(current.get(path.join('/'))))
+      .slice(0, MAX_WARNINGS)
+      .map(({ cause, position }) => this.describe(cause, position));
+  }
+
+  #add(warning: Warning): void {
+    const { position } = warning;
     this.#warnings.push(warning);
     if (position !== undefined && this.#byPlace.get(placeOf(position))?.push(warning) === undefined)
       this.#byPlace.set(placeOf(position), [warning]);

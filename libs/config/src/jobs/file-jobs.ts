@@ -59,6 +59,7 @@ export type ImportedSettings = PackedSettings & {
   readonly settingCount: number;
   readonly warnings: readonly string[];
   readonly spellings: readonly string[];
+  readonly alterations?: readonly string[];
 };
 
 /**
@@ -78,6 +79,7 @@ export function importSettings(
     markedKeys = [],
     warnings: fileWarnings,
     spellings = [],
+    alterations,
   } = readConfigFile(file, new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])), {
     schemas: namespaceSchemas(schemas, cache),
     secretKeys,
@@ -119,6 +121,7 @@ export function importSettings(
     ...(problem && { editProblem: problem }),
     settingCount: settings.size,
     spellings,
+    ...(alterations && { alterations }),
     warnings,
   };
 }

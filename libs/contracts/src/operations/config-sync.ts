@@ -198,6 +198,7 @@ const FILE: Readonly<Record<keyof SyncFile, FieldCheck>> = {
 const CONTEXT = {
   author: CHANGE_CONTEXT.author,
   comment: CHANGE_CONTEXT.comment,
+  force: CHANGE_CONTEXT.force,
   source: optional((value, field) => {
     checkText(value, field, MAX_SOURCE_BYTES);
     if (value === '') refuse(field, 'must not be empty');

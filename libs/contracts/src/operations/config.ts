@@ -48,6 +48,8 @@ export const ENV_NAMES: readonly EnvNames[] = ['variable', 'stored'];
 export type ChangeContext = {
   readonly author?: string;
   readonly comment?: string;
+  /** Writes even if a reader rejects the change, none would see it, or its text is altered. The history records it. */
+  readonly force?: boolean;
   /** Refused with LOCK_NOT_HELD unless this grant holds the lock when the change is applied. */
   readonly ifLockHeld?: { readonly name: string; readonly fencingToken: number };
 };
@@ -198,6 +200,7 @@ export const REVIEW: Readonly<Record<keyof ReviewOptions, FieldCheck>> = {
 export const CHANGE_CONTEXT = {
   author: optional((value, field) => checkText(value, field, MAX_AUTHOR_BYTES)),
   comment: optional((value, field) => checkText(value, field, MAX_COMMENT_BYTES)),
+  force: flag,
   ifLockHeld: optional(checkHeldLock),
 };
 

@@ -56,6 +56,8 @@ type VerdictRequest = OfLease & {
   readonly unused?: readonly string[];
   readonly defaulted?: readonly string[];
   readonly masked?: readonly string[];
+  /** Paths that the readers declare, and of which an unused one may be a slip. Only for an assignment that asks for them. */
+  readonly declared?: readonly string[];
   /** `unused` has only the first paths. */
   readonly isCut?: boolean;
 };
@@ -78,10 +80,10 @@ export const ROLLOUT_OPERATIONS = {
     reason: optional(checkReason),
   }),
   configReportEnd: leaseWrite<OfReader, AtRevision>({ lease: checkLeaseId, reader: checkCount }),
-  /** With `revision`: only the readers whose settings were written at or after it, and whether they have accepted that write. */
+  /** With `revision`: only the readers whose settings were written at or after it, and whether they have accepted that write. `expired` then lists the sessions of readers that have crashed lately. */
   configStatus: read<
     { readonly namespace: string; readonly revision?: number },
-    AtRevision & { readonly instances: readonly ReaderStatus[] }
+    AtRevision & { readonly instances: readonly ReaderStatus[]; readonly expired?: readonly string[] }
   >({ namespace: checkNamespace, revision: optional(checkPositive) }),
 
   rolloutStart: sessionWrite<
@@ -140,6 +142,7 @@ export const ROLLOUT_OPERATIONS = {
     unused: optional(checkPaths),
     defaulted: optional(checkPaths),
     masked: optional(checkPaths),
+    declared: optional(checkPaths),
     isCut: optional(checkBoolean),
   }),
   /** Tells the leader that a canary is healthy. This makes no log entry. */

@@ -84,8 +84,8 @@ export const checkSecrets: FieldCheck = (list, field, request) => {
 };
 
 /** Whether a write of one setting can be sent as a plain put or delete, which every cluster version supports. */
-export const isPlainWrite = ({ secret, author, comment, ifLockHeld }: Fields): boolean =>
-  secret === undefined && author === undefined && comment === undefined && ifLockHeld === undefined;
+export const isPlainWrite = ({ secret, author, comment, ifLockHeld, force }: Fields): boolean =>
+  secret === undefined && author === undefined && comment === undefined && ifLockHeld === undefined && force !== true;
 
 export const checkPrecondition: FieldCheck = (value, field, request) => {
   const precondition = checkObject(value, field);
@@ -98,7 +98,7 @@ export const checkPrecondition: FieldCheck = (value, field, request) => {
   if (!isPlainWrite(request) && (type !== 'oneOf' || revisions.length !== 1))
     refuse(
       'If-Match',
-      'with secret, author, comment or ifLockHeld, use If-Match with one revision, or If-None-Match: *',
+      'with secret, author, comment, force or ifLockHeld, use If-Match with one revision, or If-None-Match: *',
     );
 };
 

@@ -1,5 +1,5 @@
-import type { RequestOf } from '@latchkey/contracts';
-import { CONFIG_PREFIX, revision, type ConfigChangeCommand } from '@latchkey/state-machine';
+import type { ChangeContext, RequestOf } from '@latchkey/contracts';
+import { CONFIG_PREFIX, revision, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { bytesOfText } from '../wire/key-text.js';
 import { pendingSecret } from '../secrets/secret-writes.js';
 
@@ -9,7 +9,7 @@ export const settingKey = (namespace: string, name: string = ''): string =>
 
 /** @param prefix what all keys of the change start with */
 export function changeCommandOf(request: RequestOf<'configChange'>, prefix: string = ''): ConfigChangeCommand {
-  const { namespace, changes, author = '', comment = '', ifLockHeld } = request;
+  const { namespace, changes, author = '', force, ifLockHeld } = request;
   return {
     type: 'configChange',
     prefix: settingKey(namespace, prefix),
@@ -20,9 +20,20 @@ export function changeCommandOf(request: RequestOf<'configChange'>, prefix: stri
       expectedModRevision: ifRevision === undefined ? null : revision(ifRevision),
     })),
     author: bytesOfText(author),
-    comment: bytesOfText(comment),
+    comment: bytesOfText(commentOf(request)),
     lock: ifLockHeld === undefined ? null : { ...ifLockHeld, name: bytesOfText(ifLockHeld.name) },
     basis: null,
     requestHash: '',
+    ...(force === true && { check: 'forced' }),
   };
 }
+
+/** The comment for the history, which is also its record of `force`. */
+export const commentOf = ({ comment = '', force }: ChangeContext): string =>
+  force === true ? `${comment} [forced]`.trimStart() : comment;
+
+/** Why a change skips the `WriteCheck`, if it does. The log's codec does not know the field. */
+export const skippedCheckOf = (command: Command): unknown => ('check' in command ? command.check : undefined);
+
+/** For a change that leaves every value as readers see it. */
+export const NO_CHECK = { check: 'needless' };

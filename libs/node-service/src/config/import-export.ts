@@ -15,6 +15,7 @@ import {
   CONFIG_FILE_FORMATS,
   SECRET_MASK,
   warned,
+  type ChangeContext,
   type ConfigFileFormat,
   type ConfigNote,
   type RequestOf,
@@ -26,6 +27,7 @@ import type { RunCall } from '../requests/handler.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
+import { refusalOf } from './write-check/write-check.js';
 import { outputOf } from './job-output.js';
 import { applyPlan, SHOWN_KEY_CHARACTERS } from './planner/planned-change.js';
 import { replacedNotes } from './planner/replaced-values.js';
@@ -84,6 +86,7 @@ export async function importFile(
   const stored = await snapshotAt(parts, request, revision);
   const parsed = await parseFile(parts, { ...request, format, fileName: name }, { stored, call });
   const { imported, hidesValues } = parsed;
+  if (request.dryRun !== true || request.check === true) refuseAlterations(request, imported);
   refuseKeysOutside(request, imported.keys);
   if (prune) refusePrunedSiblings(request, imported.keys, stored);
   if (prune && stored.size > 0) refuseEmptyFile(name, imported);
@@ -166,6 +169,12 @@ export async function parseFile(
     shapedKeys: new Set(imported.shapedKeys),
     markedKeys: new Set(imported.markedKeys),
   };
+}
+
+/** @throws WireError */
+export function refuseAlterations({ force }: ChangeContext, { alterations = [] }: ImportedSettings): void {
+  if (alterations.length > 0 && force !== true)
+    throw refusalOf(alterations.map((message) => ({ code: 'FILE', keys: [], message })));
 }
 
 /** Refuses to prune with an empty file, which is more often a failed export than a wish to delete everything. */

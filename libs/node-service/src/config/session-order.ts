@@ -2,9 +2,9 @@ import type { Clock } from '@latchkey/replica';
 
 /**
  * The longest that a write holds back later ones. It exceeds an ordinary validation, including the start of a child
- * process.
+ * process, and the wait for the readers.
  */
-const MAX_HOLD_MS = 1_000;
+const MAX_HOLD_MS = 2_000;
 
 /** Keeps a session's writes in order while one of them is being validated. A slow validation lets the later ones pass. */
 export class SessionOrder {

@@ -47,6 +47,8 @@ function world() {
     checker: new SchemaChecker({ reader, sealer, jobs, scheduler }),
     secrets,
     order: new SessionOrder(clock),
+    writeCheck: { refusals: () => [] },
+    auditForce: async () => undefined,
   });
   const limit = (maximum: number, prefix = 'max', more: object = {}): void => {
     const command = {

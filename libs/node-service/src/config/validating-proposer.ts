@@ -19,7 +19,9 @@ import type { SchemaChecker } from './schema-checker.js';
 import { withinNamespace, type SchemaFindings } from './schema-findings.js';
 import type { SessionOrder } from './session-order.js';
 import type { SecretWrites } from '../secrets/secret-writes.js';
-import { changeCommandOf } from './config-command.js';
+import { changeCommandOf, skippedCheckOf } from './config-command.js';
+import { maySetOrDelete } from './write-check/intended-writes.js';
+import type { WriteCheck } from './write-check/write-check.js';
 import { sweepsSettings } from '../secrets/secret-puts.js';
 
 type Parts = {
@@ -28,6 +30,8 @@ type Parts = {
   readonly checker: SchemaChecker;
   readonly secrets: SecretWrites;
   readonly order: SessionOrder;
+  readonly writeCheck: Pick<WriteCheck, 'refusals'>;
+  readonly auditForce: (command: Command, origin: CommandOrigin, revision: number) => Promise<void>;
 };
 /** One item for each command. `checked` is what goes into the log. */
 type Validated = {
@@ -50,13 +54,27 @@ function withheld(command: Command | undefined): ValueCommand {
   return { ...NO_CHANGE, prefix: first?.key ?? (command?.type === 'delete' ? command.range.start : NO_CHANGE.prefix) };
 }
 
+/** Only a command that may write a value can carry a verdict, so a deletion becomes a transaction. */
+function asValueCommand(command: Command): ValueCommand {
+  if (command.type === 'delete') return { type: 'transaction', comparisons: [], success: [command], failure: [] };
+  return command.type === 'transaction' || writesSettings(command) ? command : NO_CHANGE;
+}
+
+const isWritten = (
+  command: Command,
+  outcome: Outcome,
+): outcome is Extract<Outcome, { readonly type: 'configChanged' | 'rolloutChanged' }> =>
+  outcome.type === 'configChanged'
+    ? outcome.count > 0
+    : outcome.type === 'rolloutChanged' && outcome.id > 0 && !('isPlan' in command && command.isPlan);
+
 const writesSettings = (command: Command): command is ValueCommand =>
   isChangeCommand(command) || settingValuesOf(command).length > 0;
 
 /**
  * Validates every write under `config/`, whichever operation it came by, and proposes it with the verdict. An invalid write is proposed
  * too: only the log knows whether it repeats one that was applied before, and whether this node's schemas are current.
- * Secrets are encrypted before that.
+ * Secrets are encrypted before that, and a valid write must then pass the `WriteCheck`.
  */
 export class ValidatingProposer {
   private readonly proposer: Proposer;
@@ -77,7 +95,7 @@ export class ValidatingProposer {
     origin: CommandOrigin = NO_ORIGIN,
     options?: ProposeOptions,
   ): Promise<BatchResult> {
-    if (commands.some(writesSettings) || commands.some(sweepsSettings))
+    if (commands.some(maySetOrDelete) || commands.some(sweepsSettings))
       return this.attempt(commands, origin, MAX_ATTEMPTS);
     return origin.type === 'session' && this.order.isHeld(origin.leaseId)
       ? this.order.inTurn(origin.leaseId, null, () => this.proposer.propose(commands, origin, options))
@@ -109,12 +127,35 @@ export class ValidatingProposer {
     });
   }
 
+  /** Marks the writes that the `WriteCheck` refuses as invalid. The log then tells a repeat of one that was stored. */
+  private reviewed(validated: Validated, origin: CommandOrigin): Validated | Promise<Validated> {
+    const { prepared, checks, checked } = validated;
+    const valid = prepared.map((each, at) =>
+      each instanceof WireError || checks[at]?.verdict === 'invalid' ? null : each,
+    );
+    return andThen(this.parts.writeCheck.refusals(valid, origin), (refusals) => {
+      const [first = null] = refusals;
+      if (refusals.every((each) => each === null)) return validated;
+      if (origin.type === 'none' && prepared.length === 1 && first !== null) throw first;
+      const schemaRevision = this.reader.configSchemas.revision;
+      return {
+        checks,
+        prepared: prepared.map((each, at) => refusals[at] ?? each),
+        checked: checked.map((each, at): Command => {
+          const command = valid[at];
+          if (!refusals[at] || !command) return each;
+          return { type: 'schemaChecked', schemaRevision, verdict: 'invalid', command: asValueCommand(command) };
+        }),
+      };
+    });
+  }
+
   private async attempt(
     commands: readonly Command[],
     origin: CommandOrigin,
     attemptsLeft: number,
   ): Promise<BatchResult> {
-    const validating = this.validate(commands, origin);
+    const validating = andThen(this.validate(commands, origin), (validated) => this.reviewed(validated, origin));
     const propose = ({ checked }: Validated): Promise<BatchResult> => this.proposer.propose(checked, origin);
     const result = await (origin.type === 'session' &&
     (validating instanceof Promise || this.order.isHeld(origin.leaseId))
@@ -126,6 +167,11 @@ export class ValidatingProposer {
         ? { ...outcome, error: this.explain(outcome, prepared[index], checks[index]) }
         : outcome,
     );
+    for (const [index, outcome] of outcomes.entries()) {
+      const command = commands[index];
+      if (command !== undefined && skippedCheckOf(command) === 'forced' && isWritten(command, outcome))
+        await this.parts.auditForce(command, origin, outcome.revision);
+    }
     const isStale = outcomes.map((outcome) => outcome.type === 'refused' && outcome.code === 'SCHEMA_CHANGED');
     if (attemptsLeft === 1 || !isStale.includes(true)) return { ...result, outcomes };
     const staleOf = <Item>(items: readonly Item[]): Item[] => items.filter((_, index) => isStale[index] === true);

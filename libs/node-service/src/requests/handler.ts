@@ -6,9 +6,11 @@ import type { Command, CommandOrigin, LeaseId, Need, Outcome, StateReader } from
 import type { Guard } from '../auth/principal.js';
 import type { ConfigParts } from '../config/config-parts.js';
 import type { SettingsWrite } from '../config/planner/review.js';
+import type { Questions } from '../config/write-check/questions.js';
 import type { PastValues } from '../history/past-values.js';
 import type { LockView } from '../locks/lock-view.js';
 import type { PastWaits } from '../problems/past-waits.js';
+import type { ReturningReaders } from '../rollouts/returning-readers.js';
 import type { RollCall } from '../rollouts/roll-call.js';
 import type { Standbys } from '../standby/standbys.js';
 import type { WireError } from '../wire/wire-error.js';
@@ -22,6 +24,8 @@ export type HandlerParts = {
   readonly waits?: PastWaits;
   readonly leases: LeaseClient;
   readonly rollCall: RollCall;
+  readonly questions: Questions;
+  readonly returning: ReturningReaders;
   readonly config: ConfigParts;
   readonly clock: Clock;
   readonly standbys?: Standbys | undefined;

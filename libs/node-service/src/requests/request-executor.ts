@@ -1,7 +1,8 @@
-import { errorBody, type ClientRequest, type ClientResult, type ErrorBody } from '@latchkey/contracts';
+import { errorBody, type ClientRequest, type ClientResult, type ErrorBody, type RequestOf } from '@latchkey/contracts';
 import type { ProposeOptions } from '@latchkey/replica';
 import { andThen, schedulerOf } from '@latchkey/scheduler';
 import {
+  leaseId,
   leaseNeed,
   MAX_LEASES,
   needsOfCommand,
@@ -30,6 +31,8 @@ import type { IdentityQuotas } from '../limits/identity-quotas.js';
 import { ReadRequests } from './read-requests.js';
 import type { ReadSink } from './read-sink.js';
 import { Review } from '../config/planner/review.js';
+import { isQuestionId } from '../config/write-check/questions.js';
+import { rejectingMasks } from '../secrets/masked-readers.js';
 import { endOfBatch } from '../cluster/batch-weight.js';
 import { bodyOf, keepAliveBody, leaseNotFound } from './failures.js';
 
@@ -111,6 +114,8 @@ export class RequestExecutor {
     for (const { id, request } of requests) {
       if (this.parts.early?.loading && (request.op === 'leaseKeepAlive' || request.op === 'leaseRetime'))
         this.renewEarly({ id, request }, caller, this.parts.early);
+      else if (request.op === 'rolloutReport' && isQuestionId(request.id))
+        answerWith(this.takeAnswer(rejectingMasks(request), principal), id, sink, bodyOf);
       else if (isHandledBy('toCommand', request)) {
         const write = this.prepare({ id, request }, newLeaseId, caller);
         const refusal = this.parts.quotas?.reserve(principal, write.command) ?? null;
@@ -132,6 +137,17 @@ export class RequestExecutor {
       start = end;
     }
     if (reads.length > 0) this.reads.execute(reads, caller);
+  }
+
+  /** The answer to a node's own question makes no log entry. */
+  private async takeAnswer(
+    { lease, ...answer }: RequestOf<'rolloutReport'>,
+    principal: Principal,
+  ): Promise<ClientResult> {
+    const { access, questions, reader } = this.parts;
+    if (access.isEnabled) throwIfDenied(await access.confirm(principal, [leaseNeed(leaseId(lease))]));
+    questions.answered(leaseId(lease), answer);
+    return { revision: reader.revision };
   }
 
   private prepare(

@@ -1,6 +1,8 @@
 import type { ResultOf, RolloutAssignment } from '@latchkey/contracts';
 import { eachInSteps, mapInSteps, type Steps } from '@latchkey/scheduler';
 import {
+  CONFIG_PREFIX,
+  isCanary,
   key,
   layerCandidates,
   namesOf,
@@ -15,11 +17,13 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
+import { MAX_WAIT_MS, type Question } from '../config/write-check/questions.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { roleOf } from './rollout-watches.js';
 import { namespaceOfPrefix } from './wire-rollout.js';
 
-type Assigned = Required<Omit<RolloutAssignment, 'namespace' | 'changes' | 'otherLayers'>> & {
+type Assigned = Required<Omit<RolloutAssignment, 'namespace' | 'changes' | 'otherLayers' | 'wantsDeclared'>> & {
+  readonly wantsDeclared?: true;
   readonly prefix: string;
   readonly candidate: Candidate;
 };
@@ -29,9 +33,11 @@ export function* assignmentsOf(
   reader: StateReader,
   leaseId: LeaseId,
   may: Guard['may'],
+  questions: readonly Question[] = [],
 ): Steps<ResultOf<'rolloutAssignments'>> {
   const { revision } = reader;
   const assigned = [...reader.rollouts.running.values()].flatMap((running) => assignedBy(running, leaseId) ?? []);
+  assigned.push(...questions.flatMap((question) => askedBy(reader, leaseId, question) ?? []));
   const assignments: RolloutAssignment[] = [];
   for (const { prefix, candidate, ...assignment } of assigned) {
     const views = assignment.readers.flatMap((readerId) => reader.readers.get(leaseId, readerId) ?? []);
@@ -95,5 +101,31 @@ function assignedBy(running: RunningRollout, leaseId: LeaseId): Assigned | null 
     timeoutMs: plan.timeoutMs,
     readers: participant.readerIds,
     candidate: running.candidate,
+  };
+}
+
+function askedBy(reader: StateReader, leaseId: LeaseId, { id, readerId, candidate }: Question): Assigned | null {
+  const view = reader.readers.get(leaseId, readerId);
+  if (view === undefined) return null;
+  const values = new Map<string, Uint8Array | null>();
+  for (const prefix of view.prefixes) {
+    // A canary also validates the change on top of its candidate, but a roll-out must not stop a write.
+    const running = reader.rollouts.running.get(prefix);
+    const participant = running?.participants.get(leaseId);
+    const folder = prefix.slice(CONFIG_PREFIX.length);
+    for (const name of (participant && isCanary(participant) && running?.candidate.keys()) || [])
+      values.set(folder + name, reader.get(key(prefix + name))?.value ?? null);
+    for (const [name, value] of candidate) if (name.startsWith(folder)) values.set(name, value);
+  }
+  return {
+    id,
+    prefix: values.size === 0 ? (view.prefixes[0] ?? '') : CONFIG_PREFIX,
+    role: 'check',
+    isAnswered: false,
+    startRevision: reader.revision,
+    timeoutMs: MAX_WAIT_MS,
+    wantsDeclared: true,
+    readers: [readerId],
+    candidate: values,
   };
 }

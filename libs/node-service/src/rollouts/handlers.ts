@@ -97,9 +97,9 @@ export const ROLLOUT_HANDLERS = {
   watchRollouts: { needs: ownsLease },
   rolloutAssignments: {
     needs: ownsLease,
-    read: ({ reader, rollCall }, { lease }, may) => {
+    read: ({ reader, rollCall, questions }, { lease }, may) => {
       rollCall.responded(leaseId(lease));
-      return assignmentsOf(reader, leaseId(lease), may);
+      return assignmentsOf(reader, leaseId(lease), may, questions.of(leaseId(lease)));
     },
   },
   rolloutReport: {

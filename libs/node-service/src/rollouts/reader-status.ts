@@ -23,7 +23,7 @@ export const MAX_LISTED_READERS = 10_000;
 
 /** Compares each reader's report with the last write to its settings. Nothing is kept for this, so that writes pay nothing. @throws WireError */
 export function* configStatus(
-  { reader, clock, rollCall }: HandlerParts,
+  { reader, clock, rollCall, returning }: HandlerParts,
   request: RequestOf<'configStatus'>,
   may: Guard['may'],
 ): Steps<ResultOf<'configStatus'>> {
@@ -61,7 +61,17 @@ export function* configStatus(
       ...(silentMs > 0 && { silentMs }),
     });
   }
-  return { revision, instances: yield* sortInSteps(instances, byInstance) };
+  const expired = request.revision === undefined ? [] : returning.expiredIn(prefix);
+  return { revision, instances: yield* sortInSteps(instances, byInstance), ...(expired.length > 0 && { expired }) };
+}
+
+/** Whether the reader has reported that it rejects its settings as they are now. */
+export function* rejectsPresent(reader: StateReader, { leaseId, readerId }: Reader): Steps<boolean> {
+  const each = reader.readers.get(leaseId, readerId);
+  if (each === undefined || each.rejectedRevision <= each.revision) return false;
+  for (const layer of each.prefixes)
+    if ((yield* lastWriteOf(reader, layer, each)) > each.rejectedRevision) return false;
+  return true;
 }
 
 function stateAt({ revision, rejectedRevision }: Reader, wanted: number): ReaderStatus['state'] {

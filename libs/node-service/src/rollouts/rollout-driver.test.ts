@@ -27,6 +27,7 @@ function leading(phaseCount: number, start: Command = starting(CHANGE, [1])) {
     reader: fleet.state,
     lessor: { isRenewedSince: (leaseId, atMs) => (renewals.get(leaseId) ?? -1) >= atMs },
     rollCall: { hasRespondedSince },
+    returning: { areExpected: () => false },
     objectionTo,
     propose,
   });

@@ -9,6 +9,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Lessor } from '../lessor/index.js';
+import type { ReturningReaders } from './returning-readers.js';
 import type { RollCall } from './roll-call.js';
 
 /** How often deadlines are checked, and a failed proposal is repeated, while a roll-out runs. */
@@ -23,6 +24,7 @@ type DriverParts = {
   readonly reader: Pick<StateReader, 'rollouts'>;
   readonly lessor: Pick<Lessor, 'isRenewedSince'>;
   readonly rollCall: Pick<RollCall, 'hasRespondedSince'>;
+  readonly returning: Pick<ReturningReaders, 'areExpected'>;
   /** Why a roll-out must be aborted, if it must. */
   readonly objectionTo: (id: number) => string | undefined;
   readonly propose: (command: Command) => Promise<unknown>;
@@ -72,7 +74,7 @@ export class RolloutDriver {
     for (const each of running.values()) {
       const phase = this.phaseOf(each);
       const isComplete = hasAllAnswers(each.rollout) && each.rollout.vacancies.length === 0;
-      const isOver = each.rollout.phase === 'bake' ? phase.isInherited : isComplete;
+      const isOver = each.rollout.phase === 'bake' ? phase.isInherited : isComplete && !this.awaitsReturn(each, phase);
       if (isOver || this.parts.objectionTo(each.rollout.id) !== undefined) this.end(each, phase, null);
     }
     this.timer ??= this.parts.clock.setTimer(TICK_MS, () => this.tick());
@@ -81,6 +83,14 @@ export class RolloutDriver {
   healthy(id: number, leaseId: LeaseId): void {
     if (runningWithId(this.parts.reader.rollouts, id)?.participants.get(leaseId)?.state === 'canary')
       this.phases.get(id)?.healthyAtMs.set(leaseId, this.parts.clock.nowMs());
+  }
+
+  /** A check stays open for the instances that are yet to report after an outage, which join it as newcomers. */
+  private awaitsReturn({ rollout }: RunningRollout, { sinceMs }: Phase): boolean {
+    if (rollout.phase !== 'check' || rollout.isPlan) return false;
+    return (
+      this.parts.clock.nowMs() < sinceMs + rollout.plan.timeoutMs && this.parts.returning.areExpected(rollout.prefix)
+    );
   }
 
   private tick(): void {

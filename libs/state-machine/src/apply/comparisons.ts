@@ -5,19 +5,21 @@ import { key, type Key } from '../ids.js';
 import type { KeyRecord } from '../mvcc/key-record.js';
 import type { KeySpace } from '../mvcc/key-space.js';
 
+type Keys = Pick<KeySpace, 'rangeNow'> & { get(key: Key): KeyRecord | null };
+
 const NO_LEASE = '0000000000000000';
 
 /**
  * Whether the comparison holds for every key in its range. If there is no key, the operand is compared with zero,
  * except that a value comparison fails because no operand can express "no value". Source: etcd applyCompare.
  */
-export function holds(keySpace: KeySpace, comparison: Comparison): boolean {
+export function holds(keySpace: Keys, comparison: Comparison): boolean {
   const records = recordsIn(keySpace, comparison);
   if (records.length === 0) return comparison.target !== 'value' && matches(comparison, null);
   return records.every((record) => matches(comparison, record));
 }
 
-function recordsIn(keySpace: KeySpace, { range }: Comparison): readonly KeyRecord[] {
+function recordsIn(keySpace: Keys, { range }: Comparison): readonly KeyRecord[] {
   if (!isSingleKey(range) || range.start === '') return keySpace.rangeNow({ range, limit: 0, keysOnly: false }).records;
   const single: Key = key(range.start);
   const record = keySpace.get(single);

@@ -1,4 +1,5 @@
 import type { ApplyContext } from '../apply/apply-context.js';
+import type { Actor } from '../auth/auth-state.js';
 import type { StoredGrant } from '../auth/command-types.js';
 import type { Need } from '../auth/needs.js';
 import { rangesOf } from '../auth/permissions.js';
@@ -6,6 +7,7 @@ import { SINCE } from '../migrations/rules.js';
 import { CONFIG_PREFIX } from '../config/command-types.js';
 import type { LeaseId } from '../ids.js';
 import { audienceBytes, type Audience } from './audience.js';
+import type { Reader } from './readers.js';
 
 const MAX_AUDIENCE_BYTES = 2_048;
 /** The keys of `@CronOnce` contain no application data, so grants on them are left out of an audience. */
@@ -20,13 +22,21 @@ const EVERYTHING: readonly StoredGrant[] = [
  * readers are included, because it may still hold values for which it has lost the grant.
  */
 export function audienceOf(context: ApplyContext, leaseId: LeaseId, prefixes: readonly string[]): Audience {
-  const { actor, state } = context;
-  if (actor === null || actor.permissions.isAdmin || context.behaviour < SINCE.audiences) return null;
+  if (context.behaviour < SINCE.audiences) return null;
+  return audienceFor(context.actor, context.state.readers.ofSession(leaseId), prefixes);
+}
+
+export function audienceFor(
+  actor: Actor | null,
+  readers: Iterable<Reader>,
+  prefixes: readonly string[] = [],
+): Audience {
+  if (actor === null || actor.permissions.isAdmin) return null;
   const granted = actor.permissions.grants.filter(
     ({ permission, resource, name }) =>
       permission !== 'write' && (resource === 'config' || (resource === 'key' && !name.startsWith(CRON_PREFIX))),
   );
-  const held = new Set([...prefixes, ...[...state.readers.ofSession(leaseId)].flatMap((reader) => reader.prefixes)]);
+  const held = new Set([...prefixes, ...[...readers].flatMap((reader) => reader.prefixes)]);
   const audience = [...held]
     .sort()
     .map((prefix): StoredGrant => ({

@@ -12,6 +12,7 @@ export const MAX_READERS = 200_000;
 export const MAX_READERS_PER_SESSION = 1_000;
 
 const BYTES_PER_UNIT = 512;
+const MAX_ENDED_SESSIONS = 10_000;
 
 /** Who sent a report. Empty without authentication, and before cluster version 7. */
 export type Reporter = { readonly identity: string; readonly credential: string; readonly audience: Audience };
@@ -21,7 +22,10 @@ export const NO_REPORTER: Reporter = { identity: '', credential: '', audience: n
 /** A session's subscription to settings (one `live` call in the SDK), with its latest report. */
 export type Reader = ReaderReport & Reporter & { readonly leaseId: LeaseId; readonly readerId: number };
 
-export type ReadersReader = Pick<Readers, 'size' | 'get' | 'prefixes' | 'inNamespace' | 'byView' | 'unitsOf'>;
+export type ReadersReader = Pick<
+  Readers,
+  'size' | 'get' | 'prefixes' | 'inNamespace' | 'byView' | 'unitsOf' | 'ofSession' | 'lastPrefixesOf'
+>;
 
 export function encodeReport(sink: ByteSink, report: ReaderReport): void {
   encodeNames(sink, report.prefixes);
@@ -92,6 +96,8 @@ export class Readers {
   /** By prefix, then by view. */
   readonly #byPrefix = new Map<string, Index>();
   readonly #units = new Map<string, number>();
+  /** Not replicated: `apply` never reads it. */
+  readonly #lastPrefixes = new Map<LeaseId, readonly string[]>();
   #byteCount = 0;
 
   get size(): number {
@@ -151,7 +157,16 @@ export class Readers {
     this.#removeView(reader);
   }
 
+  /** The namespaces that a session read when it ended, if that was recently. */
+  lastPrefixesOf(leaseId: LeaseId): readonly string[] {
+    return this.#lastPrefixes.get(leaseId) ?? [];
+  }
+
   deleteSession(leaseId: LeaseId): void {
+    if (!this.#byLease.has(leaseId)) return;
+    this.#lastPrefixes.set(leaseId, [...new Set([...this.ofSession(leaseId)].flatMap(({ prefixes }) => prefixes))]);
+    const [oldest = leaseId] = this.#lastPrefixes.keys();
+    if (this.#lastPrefixes.size > MAX_ENDED_SESSIONS) this.#lastPrefixes.delete(oldest);
     for (const reader of this.ofSession(leaseId)) this.delete(reader);
   }
 

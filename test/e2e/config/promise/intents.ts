@@ -33,7 +33,7 @@ const PLACEHOLDER = '<latchkey:secret>';
 const HIDDEN_FLAWS = ['legacy', 'legacy', 'legacy', ...SERVICE_NAMES.map((name) => `breaks-${name}`)];
 const FLAWS = ['invalid', 'invalid', 'invalid', 'offSchema', 'offSchema', ...HIDDEN_FLAWS];
 
-export type SendOptions = { readonly strict?: true; readonly rollout?: RolloutPlan };
+export type SendOptions = { readonly strict?: true; readonly force?: boolean; readonly rollout?: RolloutPlan };
 export type Sent = {
   readonly revision?: number;
   readonly warnings?: readonly ConfigWarning[] | undefined;

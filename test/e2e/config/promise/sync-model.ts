@@ -212,7 +212,7 @@ export class SyncModel {
     const [namespace = '', key = ''] = path.split('/');
     const value = this.random.chance(0.3) ? undefined : (this.valueCount += 1);
     const config = this.person.config(namespace);
-    await (value === undefined ? config.delete(key) : config.set(key, value));
+    await (value === undefined ? config.delete(key, { force: true }) : config.set(key, value, { force: true }));
     this.log.push(`by hand ${path}=${value}`);
     this.stored = withValue(this.stored, path, value);
     await this.cluster.settle();

@@ -61,7 +61,8 @@ export async function write(
 }
 
 function drawOptions({ random }: World, mode: (typeof MODES)[number]): SendOptions {
-  const strict = random.chance(0.25) ? { strict: true as const } : {};
+  // Forced, so that the warnings and reports about bad values are put to the test.
+  const strict = { force: true, ...(random.chance(0.25) && { strict: true as const }) };
   if (mode === 'plain') return strict;
   const bakeMs = mode === 'background' ? BACKGROUND_BAKE_MS : 0;
   const stages = mode === 'check' ? { stages: [] } : { stages: random.pick(STAGES), bakeMs };

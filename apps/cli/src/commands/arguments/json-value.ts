@@ -32,7 +32,7 @@ export function parseValue(text: string, asText: boolean, note: (line: string) =
 }
 
 /** The numbers of valid JSON, as written. @throws CliError (usage) for a duplicate key, of which parsing keeps only the last */
-function numberLiterals(json: string): readonly string[] {
+export function numberLiterals(json: string): readonly string[] {
   const literals: string[] = [];
   const keys: Set<string>[] = [];
   try {

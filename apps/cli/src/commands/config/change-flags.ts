@@ -3,6 +3,7 @@ import type { ConfigChangeOptions } from '@latchkey/sdk';
 import { withDeliveryFlags } from './delivery-flags.js';
 
 export const SAFEGUARDS_HEADING = 'Safeguards:';
+export const FORCE_HELP = 'write even if an instance rejects it, none would see it, or its text is altered';
 
 /**
  * Adds the flags that every change of settings takes, under their headings. Their values are `ConfigChangeOptions` and
@@ -12,6 +13,7 @@ export function withChangeFlags(command: Command): Command {
   command
     .optionsGroup(SAFEGUARDS_HEADING)
     .option('--dry-run', 'show the changes and write nothing; with --if-accepted, ask the instances too')
+    .option('--force', FORCE_HELP)
     .option('--strict', 'store nothing if there is a warning')
     .option('--if-lock-held <name:token>', 'only while this lock is held with this fencing token', parseLock);
   return withHistoryFlags(withDeliveryFlags(command));

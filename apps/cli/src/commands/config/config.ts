@@ -30,6 +30,7 @@ import { addNamespacesCommand } from './namespaces.js';
 import { warningText } from './plan-text.js';
 import { revealOption, secretValue } from './secret-flags.js';
 import { addConfigStatusCommand } from './status.js';
+import { refuseAlteredNumber } from './typed-value.js';
 
 const KEY_HELP = 'namespace and key: payments/limits/max';
 
@@ -116,6 +117,7 @@ function addSet(parent: Command, output: Output): void {
             );
       await deliver(options, output, { namespace, delivery }, async (config, planned) => {
         const { secret, replace = false, ifRevision, ...context } = flags;
+        if (secret !== true && flags.force !== true) await refuseAlteredNumber(config, key, text ?? '', value);
         // The node says whether the value, or a field of it, belongs to a secret or is named like one.
         const describe =
           ({ notes = [] }: Warned) =>

@@ -21,7 +21,7 @@ import { writtenDiff } from './diff-text.js';
 import { writeAfterPlan } from './findings.js';
 import { remarkLines } from './plan-text.js';
 import { showPlan, type PlanFormat } from './show-plan.js';
-import { warnOfRejection } from './warn-of-rejection.js';
+import { reportRejection } from './report-rejection.js';
 import { withWarnings, type Written } from './written.js';
 
 /** By the fields of a plan, which its refusals name. */
@@ -66,7 +66,7 @@ export async function deliver(
     if (delivery.type === 'write') {
       const written = await run({});
       print(options, output, written);
-      if (!json && written.isUnchanged !== true) await warnOfRejection(config, written.result.revision, output);
+      if (written.isUnchanged !== true) await reportRejection(config, written.result.revision, delivery, output);
       return;
     }
     if (delivery.type === 'dryRun') {

@@ -5,7 +5,7 @@ import { parseDurationMs } from '../../duration.js';
 
 /** How a change reaches the running instances. */
 export type Delivery =
-  | { readonly type: 'write' }
+  | { readonly type: 'write'; readonly isForced: boolean }
   | { readonly type: 'dryRun'; readonly options: ReviewOptions }
   | { readonly type: 'wait'; readonly timeoutMs: number | undefined }
   | { readonly type: 'rollout'; readonly plan: RolloutPlan; readonly isDetached: boolean };
@@ -79,7 +79,11 @@ export function splitDelivery<Flags extends DeliveryFlags>(
   const timeout = timeoutMs === undefined ? {} : { timeoutMs };
   if (dryRun === true)
     return { flags, delivery: { type: 'dryRun', options: { dryRun, ...(ifAccepted && { check: true }), ...timeout } } };
-  if (stages === undefined) return { flags, delivery: wait === true ? { type: 'wait', timeoutMs } : { type: 'write' } };
+  if (stages === undefined)
+    return {
+      flags,
+      delivery: wait === true ? { type: 'wait', timeoutMs } : { type: 'write', isForced: 'force' in flags },
+    };
   const plan: RolloutPlan = {
     stages,
     ...(bake === undefined ? {} : { bakeMs: parseDurationMs(bake) }),

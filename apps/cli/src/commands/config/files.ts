@@ -66,6 +66,7 @@ function addPlan(parent: Command, output: Output): void {
     .argument('<namespace>', `or, alone, a folder as for "config sync"; ${NAMESPACE_HELP}`)
     .argument('[file]', FILE_HELP)
     .option('--exit-code', 'exit with 12 if the stored settings differ from the files')
+    .option('--force', 'plan a forced write')
     .option('--markdown', 'print a comment for a pull request')
     .addOption(instanceTimeoutOption());
   withFolderFlags(plan.optionsGroup('For a folder:'))

@@ -11,7 +11,7 @@ import { showFolderPlan, syncFolder } from '../../sync/sync-folder.js';
 import type { SyncJob } from '../../sync/sync-job.js';
 import { SyncLock } from '../../sync/sync-lock.js';
 import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
-import { withHistoryFlags } from './change-flags.js';
+import { FORCE_HELP, withHistoryFlags } from './change-flags.js';
 import {
   INSTANCES_HEADING,
   instanceTimeoutOption,
@@ -27,6 +27,7 @@ export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'in
   readonly source?: string;
   readonly takeOver?: true | string;
   readonly allowEmpty?: true;
+  readonly force?: true;
   readonly allLayers?: true;
   readonly undoneDeletions?: true;
   readonly author?: string;
@@ -53,7 +54,8 @@ export function addSync(parent: Command, output: Output): void {
     .argument('<folder>', 'one file for each namespace, such as orders.yaml')
     .optionsGroup(INSTANCES_HEADING)
     .addOption(new Option('--rollout <stages>', 'try it on more and more instances: 1,25%,100%').argParser(parseStages))
-    .addOption(instanceTimeoutOption());
+    .addOption(instanceTimeoutOption())
+    .option('--force', FORCE_HELP);
   withHistoryFlags(withStageFlags(sync)).action(async (path: string, flags: FolderFlags, command: Command) => {
     const options = globalOptions(command);
     const folder = await readSettingsFolder(path, output);
@@ -100,7 +102,7 @@ function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey
     ...given,
     ...(given.rollout === undefined && { ifAccepted: true as const }),
   });
-  const { overwrite = [], allowEmpty = false, author, comment, source } = flags;
+  const { overwrite = [], allowEmpty = false, author, comment, source, force } = flags;
   const takeOver = flags.takeOver === true ? '' : flags.takeOver;
   if (takeOver === (source ?? '')) throw usageError('--take-over needs a --source other than the one that hands over');
   const namespaces = folder.files.map(({ namespace }) => namespace);
@@ -114,6 +116,7 @@ function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey
   }
   const rollout = delivery.type === 'rollout' ? delivery.plan : { stages: [] };
   const context = {
+    ...(force && { force }),
     ...(source !== undefined && { source }),
     ...(takeOver !== undefined && { takeOver }),
     ...(author !== undefined && { author }),

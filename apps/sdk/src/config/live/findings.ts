@@ -3,6 +3,7 @@ import { configValue } from '../config-entry.js';
 import type { Candidate, Findings } from '../readers/reader.js';
 import { isSecretValue } from '../secrets/secret-value.js';
 import type { ConfigState } from './config-feed.js';
+import { declaredNear } from './declared-fields.js';
 import { copyOfJson } from './json-copy.js';
 import { folderOf, isWithin } from './settings-object.js';
 import { changedPaths, fieldAt, isContainer, startsWith, type Outcome, type Path } from './value-paths.js';
@@ -75,6 +76,7 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
       previous === null ||
       changedPaths(previous, after, { countsOrder: true }).length > 0,
     unused: keysOf(unused),
+    declared: keysOf(await declaredNear(trial, unused)),
     defaulted: keysOf(defaulted),
   };
 }

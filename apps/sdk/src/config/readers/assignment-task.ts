@@ -92,7 +92,7 @@ export class AssignmentTask implements CanaryCandidate {
   async #check(): Promise<void> {
     while (this.isActive) {
       try {
-        const { readers, timeoutMs } = this.assignment;
+        const { readers, timeoutMs, wantsDeclared } = this.assignment;
         const startedAtMs = this.parts.clock.nowMs();
         const passed: Passed[] = [];
         const reason = await this.#firstReason(async (participant) => {
@@ -103,7 +103,8 @@ export class AssignmentTask implements CanaryCandidate {
         if (reason !== null) return await this.#report({ verdict: 'rejected', reason });
         const findings = timeoutMs === undefined ? null : await this.#findings(passed, startedAtMs + timeoutMs / 2);
         const verdict = (findings ?? passed).some(({ isAffected }) => isAffected) ? 'accepted' : 'unaffected';
-        if (this.#mayVouch()) await this.#report({ verdict, ...(findings && { readers, ...mergeFindings(findings) }) });
+        if (this.#mayVouch())
+          await this.#report({ verdict, ...(findings && { readers, ...mergeFindings(findings, wantsDeclared) }) });
         return;
       } catch {
         await this.parts.sleeps.sleep(OUTAGE_PAUSE_MS, this.#ended.signal);

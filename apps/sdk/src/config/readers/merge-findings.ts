@@ -6,7 +6,8 @@ import type { Findings } from './reader.js';
 /** One report for all live objects of an instance. A path is unused only if none of those that read it keeps it. */
 export function mergeFindings(
   all: readonly Findings[],
-): Pick<RequestOf<'rolloutReport'>, 'unused' | 'defaulted' | 'isCut'> {
+  wantsDeclared: boolean = false,
+): Pick<RequestOf<'rolloutReport'>, 'unused' | 'defaulted' | 'isCut' | 'declared'> {
   const keeps = ({ path, unused, written }: Findings, key: string): boolean =>
     (written === undefined || [key, ...keysAbove(key)].some((each) => written.has(each))) &&
     (isWithin(path, key) || isWithin(key, folderOf(path))) &&
@@ -18,6 +19,7 @@ export function mergeFindings(
   return {
     unused: listed,
     defaulted: fitting(all.flatMap(({ defaulted }) => defaulted)),
+    ...(wantsDeclared && { declared: fitting(all.flatMap(({ declared = [] }) => declared)) }),
     isCut: listed.length < new Set(unused).size,
   };
 }

@@ -23,6 +23,8 @@ export type Findings = {
   readonly path: string;
   readonly isAffected: boolean;
   readonly unused: readonly string[];
+  /** Paths that the validator knows, and of which an unused one may be a slip. */
+  readonly declared?: readonly string[];
   readonly defaulted: readonly string[];
   /** If the candidate spans namespaces: the keys that it writes in this live object's. */
   readonly written?: ReadonlySet<string>;

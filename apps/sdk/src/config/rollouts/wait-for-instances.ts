@@ -1,4 +1,4 @@
-import { DEFAULT_ROLLOUT_TIMEOUT_MS, type ReaderStatus } from '@latchkey/contracts';
+import { DEFAULT_ROLLOUT_TIMEOUT_MS, type ReaderStatus, type ResultOf } from '@latchkey/contracts';
 import { brandError } from '../../errors/error-brand.js';
 import { InvalidArgumentError, LatchkeyError } from '../../errors/latchkey-error.js';
 import { CHECKED_LATER, optionCheck, SIGNAL, FLAG } from '../../options/option-checks.js';
@@ -26,7 +26,7 @@ export type WaitForInstancesOptions = {
 /**
  * - `rejected`: its validator or its `apply` hook refused the value.
  * - `silent`: it had not accepted the value when the time ran out.
- * - `gone`: it disappeared before accepting the value, which may have crashed it.
+ * - `gone`: its session expired before it accepted the value, which may have crashed it. One that shuts down does not count.
  */
 export type NotAcceptedProblem = 'rejected' | 'silent' | 'gone';
 
@@ -70,14 +70,13 @@ export async function waitForInstances(
     if (typeof ms !== 'number' || !(ms >= 0)) throw invalid(field, 'must be a number from 0');
   const { clock } = parts.watches;
   const startedAtMs = clock.nowMs();
-  const read = (): Promise<ConfigStatus> => parts.requests.call({ op: 'configStatus', ...write });
+  const read = (): Promise<ResultOf<'configStatus'>> => parts.requests.call({ op: 'configStatus', ...write });
   const statuses = poll(parts, read, { maxOutageMs: timeoutMs, signal });
   for (let behind: readonly ReaderStatus[] = []; ;) {
-    const { value: status } = await statuses.next();
+    const { expired = [], ...status } = (await statuses.next()).value;
     const rejected = status.instances.filter(({ state }) => state === 'rejected');
     if (rejected.length > 0) throw new NotAcceptedError(write.revision, 'rejected', rejected);
-    const present = new Set(status.instances.map(identityOf));
-    const gone = behind.filter((each) => !present.has(identityOf(each)));
+    const gone = behind.filter(({ lease }) => expired.includes(lease));
     if (gone.length > 0) throw new NotAcceptedError(write.revision, 'gone', gone);
     behind = status.instances.filter(({ state }) => state === 'behind');
     if (behind.length === 0) return status;
@@ -90,8 +89,6 @@ export async function waitForInstances(
     throw new NotAcceptedError(write.revision, 'silent', silent);
   }
 }
-
-const identityOf = ({ lease, namespaces, path }: ReaderStatus): string => JSON.stringify([lease, namespaces, path]);
 
 function describe({ name, host, pid, reason }: ReaderStatus, problem: NotAcceptedProblem): string {
   const what = {

@@ -110,7 +110,7 @@ describe('hooks in Nest', () => {
     );
     await expect(start(withPool({ report: false }))).rejects.toThrow('@ConfigHealth on Pool.health would never run');
     expect(() => withPool({ health: 'yes' as never })).toThrow('health must be a function');
-    await (await cluster.connect()).config('app').set('limits/max', 101);
+    await (await cluster.connect()).config('app').set('limits/max', 101, { force: true });
     await expect(start(withPool())).rejects.toThrow('too many');
   });
 

@@ -88,7 +88,7 @@ describe('configuration in Nest', () => {
     await admin.config('payments').set('limits/max', 7);
     await eventually(() => expect(payments.limits.value.max).toBe(7));
     await admin.config('payments').set('other', 1);
-    await admin.config('payments').set('limits/max', 0);
+    await admin.config('payments').set('limits/max', 0, { force: true });
     await eventually(() => expect(logged).toHaveLength(2));
     await eventually(() => expect(payments.changes).toEqual([7, 0]));
     expect(payments.limits.value.max).toBe(7);

@@ -59,7 +59,7 @@ describe('a live value', () => {
     const shop = (await startReplica({ providers: [Shop], imports })).get(Shop);
     const config = (await cluster.connect()).config('shop');
     for (const max of [1, 2, 3]) {
-      await config.set('limits/max', max);
+      await config.set('limits/max', max, { force: true });
       await eventually(() => expect(shop.seen).toHaveLength(max));
     }
     expect(shop.seen).toEqual([1, 2, 3].map((max) => [max, max]));

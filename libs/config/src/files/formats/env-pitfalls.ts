@@ -50,3 +50,6 @@ export function barePitfall(key: string, head: string, literal: string): string 
   if (!isPath && /\\[$ !&;"']/.test(value.trimEnd())) return escapesNothing(key);
   return trailingComment(key, value);
 }
+
+/** Whether dotenv ends a value without quotes at a "#" that a shell would keep, as in `abc#def` and `#ff0000`. */
+export const isCut = (literal: string): boolean => /^(#[^\s#]|[^'"`#][^#]*(?<!\s)#)/.test(literal);

@@ -1,4 +1,4 @@
-import { findInexactNumber, isExactNumber, isNestedTooDeep } from '@latchkey/contracts';
+import { alteredText, findInexactNumber, isExactNumber, isNestedTooDeep } from '@latchkey/contracts';
 import { warnOfTypeChange } from '../import-effects.js';
 import type { Settings } from '../settings-tree.js';
 import type { Position, SourceFile } from '../source-file.js';
@@ -27,9 +27,10 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
     // A version such as 1.10 looks like a number.
     if (typeof value === 'number' && String(value) !== text.trim()) {
       const change = file.quote(`${text.trim()} is stored as ${value}`, 'its spelling changes');
-      file.warn(
+      file.alters(
         `${JSON.stringify(key)} is a number, so ${change}; to keep the text, ${file.advice('first store it with config set --string', 'write the file as YAML, with that value in quotes')}`,
         position,
+        () => alteredText(text.trim(), value, value) !== null,
       );
     }
     file.locate(position, () => [key]);

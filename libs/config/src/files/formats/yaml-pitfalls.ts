@@ -1,3 +1,4 @@
+import { alteredText } from '@latchkey/contracts';
 import { isAlias, isMap, isPair, isScalar, type Pair, type Scalar } from 'yaml';
 import { checkNumber } from '../number-literal.js';
 import { isTree, type Tree } from '../settings-tree.js';
@@ -63,19 +64,20 @@ export function checkYamlValue(file: SourceFile, scalar: Scalar): void {
   const offset = scalar.range?.[0] ?? 0;
   if (typeof value === 'number') {
     checkNumber(file, source, offset);
-    if (LOOKS_LIKE_TEXT.test(source))
+    if (LOOKS_LIKE_TEXT.test(source) && !file.hasWarningAt(offset))
       file.warn(`${file.quote(source)} is read as a number; put it in quotes to store it as text`, offset);
   } else if (isBlank(scalar)) {
-    const cause = /^[ \t]*#\S/.test(file.text.slice(offset, offset + 80))
-      ? '"#" starts a comment, so the value is null; put the value in quotes to keep it'
-      : 'the value is blank and is read as null; write null, {} or "", or remove the line';
-    file.warn(cause, offset);
+    if (/^[ \t]*#\S/.test(file.text.slice(offset, offset + 80)))
+      file.alters('"#" starts a comment, so the value is null; put the value in quotes to keep it', offset);
+    else file.warn('the value is blank and is read as null; write null, {} or "", or remove the line', offset);
   } else {
     const end = scalar.range?.[1] ?? 0;
     const pitfall =
       (mayBeCollection(scalar) ? collectionPitfall(file, offset, end) : null) ??
       textPitfall(scalar, file.text.slice(end, end + 80));
-    if (pitfall !== null) file.warn(`${file.quote(source.slice(0, SHOWN_CHARACTERS))} ${pitfall}`, offset);
+    // A tag swallows the start of a value such as `!secret word`.
+    const isAltered = (held: unknown): boolean => scalar.tag === '!' || alteredText(source, value, held) !== null;
+    if (pitfall !== null) file.alters(`${file.quote(source.slice(0, SHOWN_CHARACTERS))} ${pitfall}`, offset, isAltered);
   }
 }
 

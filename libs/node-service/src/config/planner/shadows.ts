@@ -143,7 +143,7 @@ function fieldsOf({ value, secret }: Write): (path: string) => unknown {
 }
 
 /** Parses a value as JSON, or else returns its text, because the key-value API can store anything. */
-function parsed(value: Uint8Array): unknown {
+export function parsed(value: Uint8Array): unknown {
   const text = Buffer.from(value.buffer, value.byteOffset, value.length).toString();
   try {
     return JSON.parse(text);

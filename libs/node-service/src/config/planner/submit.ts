@@ -14,7 +14,7 @@ import { askInstances } from '../../rollouts/ask-instances.js';
 import { rolloutCommandOf, startRollout } from '../../rollouts/start-rollout.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { wireError } from '../../wire/wire-error.js';
-import { changeCommandOf, settingKey } from '../config-command.js';
+import { changeCommandOf, NO_CHECK, settingKey } from '../config-command.js';
 import { commit, type ConfigParts } from '../config-parts.js';
 import { changesAt } from '../snapshots.js';
 import { Review, type SettingsWrite } from './review.js';
@@ -139,7 +139,7 @@ async function rollOut(
   });
   const outcome = await commit(
     parts,
-    { ...change, prefix: restored.prefix, writes: restored.writes, basis: null },
+    { ...change, ...NO_CHECK, prefix: restored.prefix, writes: restored.writes, basis: null },
     withoutRetry(call.origin),
   );
   return outcome && { revision: outcome.revision, changes };

@@ -6,7 +6,7 @@ import type { KeptSecrets } from '../../secrets/keep-secrets.js';
 import type { FileSecrets } from '../../secrets/similar-names/copies-in-file.js';
 import { bytesOfText } from '../../wire/key-text.js';
 import type { ConfigParts } from '../config-parts.js';
-import { importTarget, parseFile, type Import } from '../import-export.js';
+import { importTarget, parseFile, refuseAlterations, type Import } from '../import-export.js';
 import { snapshotAt } from '../snapshots.js';
 import { basesOf } from './bases.js';
 import { Fingerprints } from './fingerprints.js';
@@ -57,6 +57,7 @@ export async function compareFile(parts: ConfigParts, request: FileRequest, call
   const parse = (edits?: KeptEdits): Promise<Import> =>
     parseFile(parts, { ...request, prune: true, strict: true }, { stored: settings, ...shape, call, schema, edits });
   const parsed = await parse();
+  refuseAlterations(request, parsed.imported);
   const { keys, values } = parsed.imported;
   const { target: file, kept, secrets } = await scheduler.run(importTarget(parts, parsed, settings));
   const reading = {

@@ -11,13 +11,13 @@ type Kept<File> = { readonly request: Request; readonly schemaRevision: number; 
 
 const digestOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-function summaryOf({ files, source, takeOver, author, comment }: Request): string {
+function summaryOf({ files, source, takeOver, author, comment, force }: Request): string {
   const digested = files.map((file) => ({
     ...file,
     content: digestOf(file.content),
     schema: file.schema && digestOf(file.schema),
   }));
-  return JSON.stringify([digested, source, takeOver, author, comment]);
+  return JSON.stringify([digested, source, takeOver, author, comment, force]);
 }
 
 /**

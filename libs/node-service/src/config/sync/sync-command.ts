@@ -11,7 +11,7 @@ import {
 import { withoutRetry } from '../../auth/principal.js';
 import type { RunCall } from '../../requests/handler.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
-import { changeCommandOf, settingKey } from '../config-command.js';
+import { changeCommandOf, commentOf, settingKey } from '../config-command.js';
 import { commit, type ConfigParts } from '../config-parts.js';
 import { syncComment } from './comments.js';
 import { viewerOf, type Compared } from './compare-file.js';
@@ -83,8 +83,8 @@ export function* marksOf(compared: Compared): Steps<readonly ClaimMark[]> {
 
 /** The writes of all parts. With several namespaces, each name starts with its own. */
 export function changeOf(parts: readonly Part[]): ConfigChangeCommand {
-  const { namespace = '', author = '' } = parts[0]?.compared.request ?? {};
-  const change = changeCommandOf({ namespace, changes: [], author });
+  const { namespace = '', author = '', force = false } = parts[0]?.compared.request ?? {};
+  const change = changeCommandOf({ namespace, changes: [], author, force });
   if (parts.length <= 1) return { ...change, writes: parts[0]?.writes ?? [] };
   const writes = parts.flatMap(({ compared: { request }, writes: own }) => {
     const folder = bytesOfText(`${request.namespace}/`);
@@ -116,7 +116,7 @@ export function* commitOf(parts: readonly Part[], layers: readonly string[] = []
     namespaces: parts.map(({ compared: { request, bases }, marks }) => ({
       prefix: settingKey(request.namespace),
       fileName: bytesOfText(request.fileName),
-      comment: bytesOfText(syncComment(request.fileName, request.comment)),
+      comment: bytesOfText(syncComment(request.fileName, commentOf(request))),
       serial: bases.head.serial,
       marks,
     })),

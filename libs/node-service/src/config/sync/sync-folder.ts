@@ -106,7 +106,7 @@ export async function syncFolder(
       hidden.some(({ by, kind }) => by.length > 0 && kind !== 'unsynced');
     if (isRefused || basis.changes !== planned.changes || !fitsOneCommand(valuesOf(files)))
       return recalled(parts, files, call);
-    if (basis.scene !== askedScene) {
+    if (basis.scene !== askedScene && request.force !== true) {
       const { instances } = await askJointly(parts, { ...request, change: changeOf(valuesOf(files)), stacks }, call);
       const objections = instances.filter(({ verdict }) => verdict === 'rejected' || verdict === 'silent');
       if (objections.length > 0) return { revision: 0, objections };

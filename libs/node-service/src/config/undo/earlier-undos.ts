@@ -7,7 +7,7 @@ import { lastStep, type Step } from './past-change.js';
 
 export const undoComment = (revision: number): string => `undo of revision ${revision}`;
 /** The dashboard leaves out the "of". */
-export const isUndoComment = (comment: string): boolean => /^undo (of )?revision \d+$/.test(comment);
+export const isUndoComment = (comment: string): boolean => /^undo (of )?revision \d+( \[forced\])?$/.test(comment);
 
 /** The change that this undo, or this series of undos, began with. Any other change is its own origin. */
 function originOf(reader: StateReader, step: Step): Step {

@@ -1,0 +1,47 @@
+import { isSlipOf } from '@latchkey/config/rules';
+import { copyOfJson } from './json-copy.js';
+import { fieldAt, isContainer, startsWith, type Outcome, type Path } from './value-paths.js';
+
+const MAX_SEARCHED_FIELDS = 16;
+const MAX_NAME_LETTERS = 64;
+const LETTERS = 'abcdefghijklmnopqrstuvwxyz'.split('');
+
+type Trial = {
+  readonly after: Outcome;
+  readonly run: (input: unknown) => Promise<Outcome | null>;
+  readonly undeclared: readonly Path[];
+};
+
+/** The fields that the validator knows, and whose names are like those of the ignored ones. */
+export async function declaredNear(trial: Trial, ignored: readonly Path[]): Promise<readonly Path[]> {
+  const found: Path[] = [];
+  for (const path of ignored.slice(0, MAX_SEARCHED_FIELDS)) {
+    const isLacking = (end: number): boolean => fieldAt(trial.after.output, path.slice(0, end + 1)) === undefined;
+    const at = path.findIndex((_, end) => isLacking(end) || end === path.length - 1);
+    const [parent, name = ''] = [path.slice(0, at), path[at]];
+    const alikeIn = (outcome: Outcome | null): readonly Path[] =>
+      Object.keys(fieldAt(outcome?.output, parent) ?? {})
+        .filter((each) => isSlipOf(name, each))
+        .map((each) => [...parent, each])
+        .filter((each) => !trial.undeclared.some((other) => startsWith(each, other)));
+    const present = alikeIn(trial.after);
+    // An optional field shows only once it has a value. A class would copy every name.
+    const mayBeOptional = present.length === 0 && isLacking(at) && name.length <= MAX_NAME_LETTERS;
+    found.push(...(mayBeOptional ? alikeIn(await trial.run(withSpellings(trial.after.input, parent, name))) : present));
+  }
+  return found;
+}
+
+/** Gives the field's value to every name that is one keystroke away. */
+function withSpellings(input: unknown, parent: Path, name: string): unknown {
+  const copy = copyOfJson(input);
+  const folder = fieldAt(copy, parent);
+  if (!isContainer(folder)) return copy;
+  for (let at = 0; at <= name.length; at += 1) {
+    const [head, own, next, rest] = [name.slice(0, at), name.charAt(at), name.charAt(at + 1), name.slice(at + 2)];
+    const middles = [next, next + own, ...LETTERS.flatMap((letter) => [letter + next, letter + own + next])];
+    for (const spelling of [...middles, own.toUpperCase() + next].map((middle) => head + middle + rest))
+      if (!(spelling in folder)) Reflect.set(folder, spelling, fieldAt(folder, [name]));
+  }
+  return copy;
+}

@@ -1,0 +1,31 @@
+import {
+  CLUSTER_IDENTITY,
+  isChangeCommand,
+  namespacePrefixOf,
+  type Command,
+  type CommandOrigin,
+  type StateReader,
+} from '@latchkey/state-machine';
+import type { Proposer } from '../../cluster/proposer.js';
+import { bodyOf } from '../../requests/failures.js';
+
+const MAX_NAMESPACES = 8;
+
+/** Adds `config.force` to the audit log, after the entry of the write itself. Only the cluster may write such a note. */
+export async function auditForce(
+  { reader, proposer }: { readonly reader: StateReader; readonly proposer: Pick<Proposer, 'propose'> },
+  command: Command,
+  { credential = '', revision }: Pick<CommandOrigin, 'credential'> & { readonly revision: number },
+): Promise<void> {
+  if (!reader.auth.isEnabled || !isChangeCommand(command)) return;
+  const prefixes = new Set(command.writes.map(({ name }) => namespacePrefixOf(command.prefix + name)));
+  const detail = `revision ${revision}, by ${reader.auth.actor(credential, 0)?.identity ?? '(unknown)'}`;
+  const notes = [...prefixes].slice(0, MAX_NAMESPACES).map((prefix): Command => ({
+    type: 'auditNote',
+    action: 'config.force',
+    target: prefix.split('/')[1] ?? '',
+    detail,
+  }));
+  // The write is stored, and its history has the mark too.
+  await proposer.propose(notes, { type: 'none', credential: CLUSTER_IDENTITY }).catch(bodyOf);
+}

@@ -1,0 +1,120 @@
+// Finds the writes that no running reader would see.
+import { isFolder, keysAbove } from '@latchkey/config/rules';
+import type { ConfigWarning } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
+import {
+  folderOf,
+  isSecretValue,
+  key as toKey,
+  namesOf,
+  singleKey,
+  type Reader,
+  type StateReader,
+} from '@latchkey/state-machine';
+import type { Guard } from '../../auth/principal.js';
+import { currentKeys } from '../../kv/pages.js';
+import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { parsed } from '../planner/shadows.js';
+import { firstOf, warningAbout } from '../planner/warning-text.js';
+import type { Layers } from './intended-writes.js';
+
+type Scene = { readonly reader: StateReader; readonly layers: Layers; readonly may: Guard['may'] };
+/** An innermost value of a written setting. */
+type Field = { readonly prefix: string; readonly name: string; readonly path: string; readonly value: unknown };
+
+const NULL_JSON = Buffer.from('null');
+const MAX_DEPTH = 16;
+
+/**
+ * Objects to a write of which readers would see nothing, and to one setting of which keys below hide a change. A larger write
+ * may change a default that a later layer overrides.
+ */
+export function* hiddenWrites(scene: Scene, views: readonly Reader[]): Steps<readonly ConfigWarning[]> {
+  const { reader, layers } = scene;
+  const isSingle = layers.size === 1 && [...layers.values()].every(({ size }) => size === 1);
+  const [keys, below, later] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  let hasEffect = false;
+  for (const [prefix, values] of layers)
+    for (const [name, value] of values) {
+      yield;
+      const touched = views.filter((view) => view.prefixes.includes(prefix) && namesOf(values).touches(view));
+      const stored = reader.get(toKey(prefix + name))?.value;
+      if (value === null && stored !== undefined) return [];
+      for (const field of value === null ? [] : changedFields(prefix, name, { stored, value })) {
+        const hiders: string[] = [];
+        const readers = touched.filter((view) => reads(view, field));
+        for (const view of readers) hiders.push(...(yield* hiderOf(scene, view, field)));
+        hasEffect ||= hiders.length < readers.length;
+        if (hasEffect && !isSingle) return [];
+        if (hiders.length < readers.length) continue;
+        for (const key of hiders) {
+          keys.add(textOfBytes(name));
+          if (!key.startsWith(prefix)) later.add(textOfBytes(key).split('/')[1] ?? '');
+          else below.add(mayRead(scene, key) ? textOfBytes(key.slice(prefix.length)) : namespaceOfPrefix(prefix));
+        }
+      }
+    }
+  return warningAbout('SHADOWED', hasEffect && below.size === 0 ? [] : [...keys], (named) =>
+    below.size > 0
+      ? `keys below ${named} override it (${firstOf(below)}); set those, or delete them with --replace (replace: true)`
+      : `every instance that reads ${named} has a later layer that overrides it (${firstOf(later)}); change it there`,
+  );
+}
+
+const mayRead = ({ may }: Scene, key: string): boolean => may({ permission: 'read', range: singleKey(toKey(key)) });
+
+const reads = ({ path: own, isLayered }: Reader, { name, path }: Field): boolean =>
+  (isLayered || `${name}/`.startsWith(folderOf(own))) &&
+  (`${path}/`.startsWith(folderOf(own)) || own.startsWith(`${path}/`));
+
+/** The fields that a write changes, or all if it changes none. */
+function changedFields(
+  prefix: string,
+  name: string,
+  { stored, value }: { readonly stored: Uint8Array | undefined; readonly value: Uint8Array },
+): readonly Field[] {
+  const before = new Map(stored === undefined ? [] : fieldsOf(name, valueOf(stored)));
+  const all = Array.from(fieldsOf(name, valueOf(value)), ([path, each]) => ({ prefix, name, path, value: each }));
+  const changed = all.filter(({ path, value: each }) => !isSame(before.get(path), each));
+  // To remove a field is a change too, which this does not judge.
+  return changed.length > 0 || before.size > all.length ? changed : all;
+}
+
+/** A secret equals nothing. */
+const valueOf = (bytes: Uint8Array): unknown => (isSecretValue(bytes) ? undefined : parsed(bytes));
+const isSame = (one: unknown, other: unknown): boolean =>
+  one !== undefined && JSON.stringify(one) === JSON.stringify(other);
+
+function* fieldsOf(path: string, value: unknown, depth: number = 0): Generator<readonly [string, unknown]> {
+  const entries = isFolder(value) && depth < MAX_DEPTH ? Object.entries(value) : [];
+  if (entries.length === 0) yield [path, value];
+  for (const [name, each] of entries) yield* fieldsOf(`${path}/${bytesOfText(name)}`, each, depth + 1);
+}
+
+/** The key that gives the reader another value in place of the field. The list is empty if there is none. */
+function* hiderOf(scene: Scene, view: Reader, field: Field): Steps<readonly string[]> {
+  const { reader, layers } = scene;
+  const { prefix, name, path, value } = field;
+  for (const layer of view.prefixes.slice(view.prefixes.lastIndexOf(prefix)).toReversed()) {
+    const written = layers.get(layer);
+    const valueAt = (each: string): Uint8Array | null =>
+      (written?.has(each) === true ? written.get(each) : reader.get(toKey(layer + each))?.value) ?? null;
+    for (const each of [path, ...keysAbove(path).toReversed()]) {
+      if (layer === prefix && each === name) break;
+      const held = valueAt(each);
+      // Null replaces only its own key.
+      if (held === null || (each !== path && NULL_JSON.equals(held))) continue;
+      const isEqual = mayRead(scene, layer + each) && isSame(new Map(fieldsOf(each, valueOf(held))).get(path), value);
+      // A key that the same write names is meant to win.
+      return isEqual || written?.has(each) === true ? [] : [layer + each];
+    }
+    // A folder wins over a plain value of the same name.
+    for (const key of isFolder(value) || value === undefined ? [] : currentKeys(reader, `${layer}${path}/`)) {
+      if (written?.has(key.slice(layer.length)) !== true) return [key];
+      yield;
+    }
+    yield;
+  }
+  return [];
+}

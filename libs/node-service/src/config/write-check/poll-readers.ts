@@ -1,0 +1,103 @@
+import type { Clock } from '@latchkey/replica';
+import { schedulerOf } from '@latchkey/scheduler';
+import { CONFIG_PREFIX, namesOf, type Candidate, type Reader, type StateReader } from '@latchkey/state-machine';
+import { rejectsPresent } from '../../rollouts/reader-status.js';
+import type { ReturningReaders } from '../../rollouts/returning-readers.js';
+import type { Layers } from './intended-writes.js';
+import type { Answer, Questions } from './questions.js';
+import { kindsOf, type Kind } from './reader-kinds.js';
+
+const INSTANCES_PER_KIND = 5;
+/** Beyond this many questions in one round, each kind gets fewer, down to one instance. */
+const QUESTIONS_PER_ROUND = 100;
+const MAX_ROUNDS = 8;
+/** After this time, other instances are asked in place of silent ones. */
+const ROUND_MS = 250;
+
+export type PollParts = {
+  readonly reader: StateReader;
+  readonly clock: Clock;
+  readonly questions: Pick<Questions, 'ask'>;
+  readonly returning: Pick<ReturningReaders, 'areReconnecting' | 'areRegistering'>;
+};
+
+export type Reply = { readonly reader: Reader; readonly answer: Answer };
+export type Poll = {
+  /** From a reader that accepts the present settings. */
+  readonly rejection: Reply | null;
+  readonly accepting: readonly Reply[];
+  /** A reader of each kind of which none has accepted. */
+  readonly unknown: readonly Reader[];
+};
+
+/** Asks a few instances of each kind of reader. It ends at the first rejection, and at the deadline at the latest. */
+export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: number): Promise<Poll> {
+  const { reader: state, clock, questions, returning } = parts;
+  const scheduler = schedulerOf(clock);
+  const [asked, heard, accepted] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const accepting: Reply[] = [];
+  const found: { rejection: Reply | null } = { rejection: null };
+  let [pendingCount, wake] = [0, (): void => undefined];
+  const terms = { deadlineMs, waitsForAbsent: returning.areReconnecting() };
+  const hear = async (kind: Kind, reader: Reader, answer: Answer | null): Promise<void> => {
+    if (answer === null) return;
+    heard.add(kind.id);
+    if (answer.verdict !== 'rejected') {
+      accepted.add(kind.id);
+      accepting.push({ reader, answer });
+      return;
+    }
+    // Its report may not be in yet, so it is asked about the present settings. Only the report tells of a failed `apply`.
+    const [control] = questions.ask([reader], new Map(), terms);
+    if ((await control)?.verdict !== 'rejected' && !(await scheduler.share(rejectsPresent(state, reader))))
+      found.rejection ??= { reader, answer };
+  };
+  let kinds: readonly Kind[] = [];
+  let known: ReadonlySet<string> | null = null;
+  for (let round = 0; round < MAX_ROUNDS && found.rejection === null && clock.nowMs() < deadlineMs; round += 1) {
+    kinds = await scheduler.share(kindsOf(state, layers, clock.wallTimeMs()));
+    const first: ReadonlySet<string> = (known ??= new Set(kinds.flatMap(({ instances }) => instances.map(leaseOf))));
+    const share = Math.max(1, Math.min(INSTANCES_PER_KIND, Math.floor(QUESTIONS_PER_ROUND / kinds.length)));
+    const due = kinds.flatMap((kind) =>
+      kind.instances
+        .filter((each) => !asked.has(kind.id + leaseOf(each)) && !(heard.has(kind.id) && first.has(leaseOf(each))))
+        .slice(0, share)
+        .flatMap((readers) => readers.map((reader) => ({ kind, reader }))),
+    );
+    const readers = due.map(({ reader }) => reader);
+    const answers = due.length === 0 ? [] : questions.ask(readers, candidateFor(layers, readers), terms);
+    for (const [at, { kind, reader }] of due.entries()) {
+      asked.add(kind.id + reader.leaseId);
+      pendingCount += 1;
+      void answers[at]
+        ?.then((answer) => hear(kind, reader, answer))
+        .finally(() => ((pendingCount -= 1) === 0 || found.rejection !== null) && wake());
+    }
+    const isAwaited = (): boolean => [...layers.keys()].some((prefix) => returning.areRegistering(prefix));
+    if (pendingCount === 0 && !isAwaited()) break;
+    await new Promise<void>((resolve) => {
+      const timer = clock.setTimer(Math.min(ROUND_MS, deadlineMs - clock.nowMs()), resolve);
+      wake = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+    if (pendingCount === 0 && kinds.every(({ id }) => heard.has(id)) && !isAwaited()) break;
+  }
+  // The open questions end at the deadline.
+  if (pendingCount > 0 && found.rejection === null) await new Promise<void>((resolve) => (wake = resolve));
+  const unknown = kinds.flatMap(({ id, instances }) => (accepted.has(id) ? [] : (instances[0]?.[0] ?? [])));
+  return { ...found, accepting, unknown };
+}
+
+const leaseOf = (readers: readonly Reader[]): string => readers[0]?.leaseId ?? '';
+
+function candidateFor(layers: Layers, readers: readonly Reader[]): Candidate {
+  const candidate = new Map<string, Uint8Array | null>();
+  const views = new Map(readers.map((each) => [`${Number(each.isLayered)}${each.path}`, each]));
+  for (const [prefix, values] of layers)
+    for (const view of views.values())
+      for (const name of namesOf(values).within(view))
+        candidate.set(prefix.slice(CONFIG_PREFIX.length) + name, values.get(name) ?? null);
+  return candidate;
+}

@@ -1,0 +1,87 @@
+// Finds the written keys that no running reader uses, and that look like one which they do.
+import { isSlipOf, keysAbove } from '@latchkey/config/rules';
+import type { ConfigWarning } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
+import { ChangedNames, folderOf, namesOf, prefixRange, type Reader, type StateReader } from '@latchkey/state-machine';
+import type { Guard } from '../../auth/principal.js';
+import { currentKeys } from '../../kv/pages.js';
+import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import type { Layers } from './intended-writes.js';
+import type { Poll } from './poll-readers.js';
+
+type Scene = { readonly reader: StateReader; readonly layers: Layers; readonly may: Guard['may'] };
+
+/** Beyond this many unused keys, a write brings a new structure. */
+const MAX_COMPARED_KEYS = 200;
+const MAX_COMPARED_SIBLINGS = 1_000;
+/** Shorter namespaces lie close together, as `app` and `apps`. */
+const MIN_NAMESPACE_LETTERS = 5;
+
+const isWithin = (outer: string, path: string): boolean => `${path}/`.startsWith(folderOf(outer));
+
+const slip = (typed: string, meant: string): ConfigWarning => ({
+  code: 'UNUSED',
+  keys: [typed],
+  message: `no running instance uses ${typed}; did you mean ${meant}?`,
+});
+
+export function* slippedKeys(scene: Scene, views: readonly Reader[], poll: Poll): Steps<readonly ConfigWarning[]> {
+  for (const [prefix, values] of scene.layers) {
+    const own = views.filter(({ prefixes }) => prefixes.includes(prefix));
+    const replies = poll.accepting.filter(({ reader }) => reader.prefixes.includes(prefix));
+    const unread = new Set(Array.from(values).flatMap(([name, value]) => (value === null ? [] : name)));
+    for (const view of own) for (const name of namesOf(values).within(view)) unread.delete(name);
+    const dropped = replies
+      .flatMap(({ answer }) => answer.unused?.map(bytesOfText) ?? [])
+      .filter((path) => [path, ...keysAbove(path)].some((name) => values.has(name)));
+    for (const path of [...new Set([...dropped, ...unread])].slice(0, MAX_COMPARED_KEYS)) {
+      const [typed, names] = [textOfBytes(path), new ChangedNames([path])];
+      const isUsed =
+        poll.unknown.some((view) => view.prefixes.includes(prefix) && names.touches(view)) ||
+        replies.some(
+          ({ reader, answer }) => names.touches(reader) && answer.unused?.some((key) => isWithin(key, typed)) !== true,
+        );
+      yield own.length;
+      if (isUsed) continue;
+      const declared = [
+        ...own.map((view) => textOfBytes(view.path).replace(/\/$/, '')),
+        ...replies.flatMap(({ reader, answer }) =>
+          names.touches(reader) ? (answer.declared ?? siblingsOf(scene, prefix, path)) : [],
+        ),
+      ];
+      const meant = declared.find((each) => isSlipOf(typed, each));
+      if (meant !== undefined) return [slip(typed, meant)];
+    }
+  }
+  return [];
+}
+
+/** An SDK before 2.0 does not say what it declares, so the stored keys stand in. */
+function siblingsOf({ reader, may }: Scene, prefix: string, path: string): readonly string[] {
+  const siblings: string[] = [];
+  const folder = prefix + path.slice(0, path.lastIndexOf('/') + 1);
+  for (const key of may({ permission: 'read', range: prefixRange(prefix) }) ? currentKeys(reader, folder) : [])
+    if (siblings.push(textOfBytes(key.slice(prefix.length))) === MAX_COMPARED_SIBLINGS) break;
+  return siblings;
+}
+
+/** The first settings of a namespace without readers, whose name is a slip of one in which instances read those keys. */
+export function slippedNamespace({ reader, layers, may }: Scene): readonly ConfigWarning[] {
+  for (const [prefix, values] of reader.readers.size === 0 ? [] : layers) {
+    const [group] = reader.readers.byView(prefix);
+    if (group !== undefined || reader.configHistory.keys(prefix, 1, null).length > 0) continue;
+    const typed = namespaceOfPrefix(prefix);
+    if (typed.length < MIN_NAMESPACE_LETTERS) continue;
+    for (const other of reader.readers.prefixes()) {
+      const meant = namespaceOfPrefix(other);
+      // `shop-a` and `shop-b` differ in a whole word.
+      const isAlike =
+        isSlipOf(typed.split(/[._-]/).join('/'), meant.split(/[._-]/).join('/')) && isSlipOf(typed, meant);
+      if (!isAlike || !may({ permission: 'read', range: prefixRange(other) })) continue;
+      if ([...reader.readers.inNamespace(other)].some((each) => namesOf(values).touches(each)))
+        return [slip(`the namespace ${typed}`, meant)].map((each) => ({ ...each, keys: [] }));
+    }
+  }
+  return [];
+}

@@ -1,0 +1,158 @@
+import type { ConfigNote } from '@latchkey/contracts';
+import { schedulerOf } from '@latchkey/scheduler';
+import {
+  audienceFor,
+  isChangeCommand,
+  mayStillRead,
+  namesOf,
+  type Command,
+  type CommandOrigin,
+  type Reader,
+} from '@latchkey/state-machine';
+import type { Guard } from '../../auth/principal.js';
+import { lastInstanceOf } from '../../instances/wire-instance.js';
+import { shownReason } from '../../rollouts/shown-reason.js';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { wireError, type WireError } from '../../wire/wire-error.js';
+import { skippedCheckOf } from '../config-command.js';
+import { warningAbout } from '../planner/warning-text.js';
+import { alteredValues } from './altered-values.js';
+import { hiddenWrites } from './hidden-writes.js';
+import { intendedWrites, maySetOrDelete, type Layers } from './intended-writes.js';
+import { pollReaders, type PollParts, type Reply } from './poll-readers.js';
+import { MAX_WAIT_MS } from './questions.js';
+import { slippedKeys, slippedNamespace } from './slipped-keys.js';
+
+/** A busy follower is always a little behind, and must not catch up for each write. */
+const CATCH_UP_INTERVAL_MS = 100;
+
+/** Only ever the reason of a refusal, and never a warning. */
+const REJECTED = 'REJECTED';
+
+type Parts = PollParts & {
+  readonly readBarrier: () => Promise<unknown>;
+  /** Whether this node has entries that it has not applied, such as a reader's first report. */
+  readonly isBehind: () => boolean;
+  readonly mayOf: (origin: CommandOrigin) => Guard['may'];
+};
+type Refusals = readonly (WireError | null)[];
+/** `isAsked`: a check or roll-out of its own asks every reader. `mayBeHidden`: a sync keeps every layer in git, and plans what they hide. */
+type Terms = {
+  readonly may: Guard['may'];
+  readonly deadlineMs: number;
+  readonly isAsked: boolean;
+  /** Its own check also refuses every unused key. */
+  readonly isStrict?: boolean;
+  readonly mayBeHidden: boolean;
+};
+
+/** The error of a write that `force` would let through. */
+export function refusalOf(warnings: readonly ConfigNote[]): WireError {
+  const reasons = warnings.map(({ message }) => message).join('. ');
+  const message = `nothing was written: ${reasons}${reasons.endsWith('?') ? '' : '.'} To write it anyway, use --force (force: true)`;
+  return wireError('STRICT_REFUSED', message, { warnings, canForce: true });
+}
+
+/**
+ * Stands before every write of settings, whichever operation it came by. It refuses one that a running reader rejects, that no
+ * reader would see, or whose text has been altered. Silence is no objection.
+ */
+export class WriteCheck {
+  private caughtUpAtMs = -Infinity;
+
+  constructor(private readonly parts: Parts) {}
+
+  /** Gives the refusal of each command, or null. Synchronous if nobody reads what they write. */
+  refusals(commands: readonly (Command | null)[], origin: CommandOrigin): Refusals | Promise<Refusals> {
+    const { reader, clock, isBehind, mayOf } = this.parts;
+    const due = commands.map((each) => (each !== null && isChecked(each) ? each : null));
+    const all = due.filter((each) => each !== null);
+    if (all.length === 0) return [];
+    const [layers, may] = [intendedWrites(reader, all), mayOf(origin)];
+    const mustCatchUp = clock.nowMs() >= this.caughtUpAtMs + CATCH_UP_INTERVAL_MS && isBehind();
+    if (mustCatchUp) this.caughtUpAtMs = clock.nowMs();
+    // A condition that fails here may hold at the leader.
+    const isQuiet = layers.size === 0 ? !isBehind() : this.viewsOf(layers).length === 0;
+    return !mustCatchUp && isQuiet && this.ownObjections(layers, may).length === 0 ? [] : this.judgeAll(due, may);
+  }
+
+  private async judgeAll(commands: readonly (Command | null)[], may: Guard['may']): Promise<Refusals> {
+    const { reader, clock, readBarrier } = this.parts;
+    await readBarrier();
+    const deadlineMs = clock.nowMs() + MAX_WAIT_MS;
+    const all = commands.filter((each) => each !== null);
+    // A burst of writes costs the readers one question, if all is well.
+    if (all.length > 1 && all.every((each) => !isChangeCommand(each) || each.type === 'configChange')) {
+      const joint = intendedWrites(reader, all);
+      const parts = all.map((each) => intendedWrites(reader, [each]));
+      const terms = { may, deadlineMs, isAsked: false, mayBeHidden: true };
+      if (sizeOf(joint) === parts.reduce((sum, each) => sum + sizeOf(each), 0) && !(await this.judge(joint, terms)))
+        return Promise.all(commands.map(async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), may)));
+    }
+    return Promise.all(
+      commands.map(
+        async (each) => each && this.judge(intendedWrites(reader, [each]), { may, deadlineMs, ...roleOf(each) }),
+      ),
+    );
+  }
+
+  private async judge(layers: Layers, { may, deadlineMs, isAsked, isStrict = false, mayBeHidden }: Terms): Promise<WireError | null> {
+    const { reader, clock } = this.parts;
+    const own = this.ownObjections(layers, may);
+    if (own.length > 0) return refusalOf(own);
+    const hidden = mayBeHidden ? null : await this.judgeEffect(layers, may);
+    if (hidden !== null || isStrict) return hidden;
+    const poll = await pollReaders(this.parts, layers, deadlineMs);
+    if (poll.rejection !== null) return isAsked ? null : refusalOf(this.rejectionBy(poll.rejection, layers, may));
+    const slips = await schedulerOf(clock).share(slippedKeys({ reader, layers, may }, this.viewsOf(layers), poll));
+    return slips.length > 0 ? refusalOf(slips) : null;
+  }
+
+  private async judgeEffect(layers: Layers, may: Guard['may']): Promise<WireError | null> {
+    const { reader, clock } = this.parts;
+    const hidden = await schedulerOf(clock).share(hiddenWrites({ reader, layers, may }, this.viewsOf(layers)));
+    return hidden.length > 0 ? refusalOf(hidden) : null;
+  }
+
+  /** Those that need no reader of the written namespaces. */
+  private ownObjections(layers: Layers, may: Guard['may']): readonly ConfigNote[] {
+    const { reader } = this.parts;
+    return [...alteredValues(reader, layers, may), ...slippedNamespace({ reader, layers, may })];
+  }
+
+  /** One reader for each view of the written namespaces. */
+  private viewsOf(layers: Layers): readonly Reader[] {
+    const { reader, clock } = this.parts;
+    const views = new Set<Reader>();
+    for (const prefix of layers.keys())
+      for (const group of reader.readers.byView(prefix))
+        for (const each of group.values())
+          if (mayStillRead(reader.auth, each, clock.wallTimeMs()) && views.add(each)) break;
+    return [...views];
+  }
+
+  private rejectionBy({ reader: view, answer }: Reply, layers: Layers, may: Guard['may']): readonly ConfigNote[] {
+    const { reader, clock } = this.parts;
+    const { leaseId, credential } = view;
+    const actor = reader.auth.isEnabled ? reader.auth.actor(credential, clock.wallTimeMs()) : null;
+    const audience = audienceFor(actor, reader.readers.ofSession(leaseId));
+    const reason = shownReason(reader, { leaseId, reason: bytesOfText(answer.reason ?? ''), audience }, may);
+    const { name = '', host = '', pid = 0 } = lastInstanceOf(reader, leaseId) ?? {};
+    const keys = [...layers.values()].flatMap((values) => Array.from(namesOf(values).within(view), textOfBytes));
+    return warningAbout(REJECTED, keys, () => `${name} (${host}, pid ${pid}) rejected the change: ${reason}`);
+  }
+}
+
+const sizeOf = (layers: Layers): number => [...layers.values()].reduce((sum, { size }) => sum + size, 0);
+
+/** A plan stores nothing. */
+const isChecked = (command: Command): boolean =>
+  maySetOrDelete(command) &&
+  skippedCheckOf(command) === undefined &&
+  command.type !== 'syncPlan' &&
+  !(command.type === 'checkStart' && command.isPlan);
+
+function roleOf(command: Command): Omit<Terms, 'may' | 'deadlineMs'> {
+  const isSync = command.type === 'syncStep' || command.type === 'syncCommit';
+  return { isAsked: 'plan' in command || ('rollout' in command && command.rollout !== null), mayBeHidden: isSync, isStrict: command.type === 'checkStart' && command.isStrict };
+}

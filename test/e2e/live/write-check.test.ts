@@ -1,0 +1,162 @@
+import { seededRandom } from '@latchkey/raft';
+import type { Latchkey, LiveConfig } from '@latchkey/sdk';
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { Fleet, type Limits, sentBy } from './fleet.js';
+
+const REFUSED = { code: 'STRICT_REFUSED', details: { canForce: true } };
+const refused = (code: string): object => ({ ...REFUSED, details: { warnings: [{ code }] } });
+const write = (fleet: Fleet, key: string, value: unknown) => fleet.finish(fleet.config.set(key, value));
+const upTo = (max: number) => z.object({ max: z.int().min(1).max(max), checkout: z.boolean().optional() });
+
+describe('a write that a reader rejects', () => {
+  it('is refused by whichever call and node it comes', async () => {
+    const fleet = await Fleet.start({ nodes: 3 });
+    const { config, operator } = fleet;
+    const bad = await fleet.set(0);
+    await fleet.set(2);
+    const { live } = await fleet.add();
+    const put = { op: 'put', key: 'config/app/limits/max', value: '0' } as const;
+    for (const each of [
+      () => config.set('limits/max', 0),
+      () => config.delete('limits/max'),
+      () => config.apply([{ key: 'limits/max', value: 0 }]),
+      () => config.import('limits: {max: 0}', { format: 'yaml' }),
+      () => config.undo(),
+      () => config.rollback('limits/max', { toRevision: bad }),
+      () => config.rollbackAll({ toRevision: bad }),
+      () => operator.kv.put(put.key, put.value),
+    ])
+      await expect(fleet.finish<unknown>(each())).rejects.toMatchObject(refused('REJECTED'));
+    expect([live.value.max, await fleet.states()]).toEqual([2, ['current']]);
+  });
+
+  it('needs no time to pass, so that a test with a manual clock can await a write', async () => {
+    const fleet = await Fleet.start({ nodes: 3 });
+    await fleet.add();
+    await fleet.cluster.partition((await fleet.add()).client);
+    await expect(fleet.config.set('limits/max', 0)).rejects.toMatchObject(REFUSED);
+    await fleet.config.set('limits/max', 2);
+  });
+
+  it('is stored with force, which the history records and no condition yields to', async () => {
+    const fleet = await Fleet.start();
+    await fleet.add();
+    for (const force of [true, false])
+      await expect(fleet.finish(fleet.config.set('limits/max', 0, { force, ifRevision: 0 }))).rejects.toMatchObject({
+        code: 'REVISION_MISMATCH',
+      });
+    await fleet.finish(fleet.config.set('limits/max', 0, { force: true, comment: 'drill' }));
+    expect((await fleet.finish(fleet.config.history('limits/max'))).at(-1)).toMatchObject({
+      comment: 'drill [forced]',
+    });
+  });
+
+  it('is put to a few instances of each kind, and to the oldest and the newest', async () => {
+    const fleet = await Fleet.start();
+    const instances = [];
+    for (let count = 0; count < 12; count += 1) instances.push(await fleet.add());
+    instances.push(await fleet.add({ validate: upTo(5) }));
+    const sent = instances.map(({ client }) => sentBy(client));
+    await expect(write(fleet, 'limits/max', 9)).rejects.toMatchObject(REFUSED);
+    expect(sent.filter((each) => each().includes('rolloutReport'))).toHaveLength(5);
+  });
+
+  it('waits for an instance that reports late after an outage, in a check', async () => {
+    const fleet = await Fleet.start();
+    const [early, late] = [await fleet.add(), await fleet.add({ validate: upTo(5) })];
+    for (const { client } of [early, late]) await fleet.cluster.partition(client);
+    await fleet.pass(60_000);
+    await fleet.cluster.heal();
+    await fleet.cluster.partition(late.client);
+    await fleet.pass(2_000);
+    const rollout = await fleet.roll(9, { stages: [] });
+    await fleet.cluster.heal();
+    expect((await fleet.ended(rollout)).abort).toMatchObject({ cause: 'rejected' });
+  });
+});
+
+describe('a write without effect', () => {
+  it.each([
+    ['limits/chekout', false],
+    ['limits/mxa', 3],
+    ['limits/Max', 3],
+    ['limts/max', 3],
+    ['limits', { checkuot: true }],
+  ])('is refused for the slip %s', async (key, value) => {
+    const fleet = await Fleet.start();
+    await fleet.add({ validate: upTo(5) });
+    await expect(write(fleet, key, value)).rejects.toMatchObject(refused('UNUSED'));
+    for (const other of ['limits/burst', 'limits/max2', 'colour']) await write(fleet, other, 1);
+  });
+
+  it('is refused if keys below or later layers hide it from every reader', async () => {
+    const fleet = await Fleet.start();
+    await fleet.set({ max: 3 }, 'limits');
+    await fleet.set(7, 'limits/min', 'team');
+    await fleet.add({ layers: ['app', 'team'] });
+    await expect(write(fleet, 'limits', { max: 4, other: 1 })).rejects.toMatchObject(refused('SHADOWED'));
+    await expect(write(fleet, 'limits/min', 2)).rejects.toMatchObject(refused('SHADOWED'));
+    await fleet.add();
+    await write(fleet, 'limits/min', 2);
+  });
+});
+
+it.each([
+  ['on: true', 'on: no', 'yaml'],
+  ['v: 1.9.2', 'v: 1.10', 'yaml'],
+  ['v: "1.9"', '{"v": 1.10}', 'json'],
+  ['a: 1', 'commit: 1234e56', 'yaml'],
+  ['a: 1', 'zip: 01234', 'yaml'],
+  ['a: 1', 'PASSWORD=abc#def', 'env'],
+] as const)('refuses to alter text: after %s, %s', async (before, text, format) => {
+  const fleet = await Fleet.start();
+  const { config } = fleet;
+  await fleet.finish(config.import(`${before}\nratio: 0.50\ntimeout: 1.0\nsize: 1e6`, { format: 'yaml' }));
+  await expect(fleet.finish(config.import(text, { format }))).rejects.toMatchObject(REFUSED);
+  expect((await fleet.finish(config.import(text, { format, force: true }))).changes).toHaveLength(1);
+});
+
+it.each([1, 2, 3, 4])('keeps both laws in the generated history %i', async (seed) => {
+  const random = seededRandom(seed, 'writes');
+  const pick = (count: number): number => Math.floor(random() * count);
+  const fleet = await Fleet.start({ nodes: 3 });
+  type Member = { client: Latchkey; live: LiveConfig<Limits>; max: number; isSilent: boolean };
+  const members: Member[] = [];
+  let stored = 1;
+  for (let step = 0; step < 30; step += 1) {
+    const [action, member] = [pick(10), members[pick(members.length)]];
+    if (action < 2 && members.length < 4) {
+      const [max, state] = [stored + pick(4), { isSilent: false }];
+      const validate = {
+        '~standard': {
+          validate: (input: unknown) =>
+            state.isSilent ? new Promise<never>(() => undefined) : upTo(max)['~standard'].validate(input),
+        },
+      };
+      members.push(Object.assign(state, { ...(await fleet.add({ validate })), max }));
+    } else if (action === 2 && member !== undefined) {
+      members.splice(members.indexOf(member), 1);
+      await fleet.finish(member.client.close());
+    } else if (action === 3 && member !== undefined) member.isSilent = true;
+    else if (action === 4 && members.length > 0) await fleet.roll(stored).catch(() => undefined);
+    else {
+      const [value, force] = [1 + pick(8), pick(5) === 0];
+      const objects = members.some(({ max, isSilent }) => !isSilent && stored <= max && value > max);
+      const { config } = fleet;
+      const writing: Promise<unknown> =
+        pick(2) === 0
+          ? config.set('limits/max', value, { force })
+          : config.import(`limits: {max: ${value}}`, { format: 'yaml', force });
+      let outcome = 'pending';
+      writing.then(
+        () => (outcome = 'stored'),
+        (error: { code: string }) => (outcome = error.code),
+      );
+      await fleet.pass(2_000);
+      expect([step, outcome]).toEqual([step, objects && !force ? 'STRICT_REFUSED' : 'stored']);
+      if (outcome === 'stored') stored = value;
+      expect((await fleet.finish(config.get('limits/max')))?.value).toBe(stored);
+    }
+  }
+});
