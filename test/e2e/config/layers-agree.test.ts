@@ -78,7 +78,7 @@ it('every reader of layers gives the same value at every key', async () => {
         await using watches = await follow(names, root + below);
         using followed = await view.live(`${root}a/a`, REVEAL);
         for (const { layer, key, value, secret } of all)
-          await latchkey.config(LAYERS[layer] ?? '').set(root + key, value, { secret });
+          await latchkey.config(LAYERS[layer] ?? '').set(root + key, value, { secret, force: true });
 
         using live = await view.live(root, REVEAL);
         const at = (key: string) => valueAt(live.value, key.slice(root.length));

@@ -14,14 +14,18 @@ describe('a key that a later layer overrides', () => {
     await fleet.add({ client: await cluster.connect({ token }) });
     expect((await fleet.finish(fleet.config.set('limits/max', 2))).warnings ?? []).toEqual([]);
     await cluster.createToken({ grants: [] });
-    expect((await fleet.finish(fleet.config.set('limits/max', 3, { force: true }))).warnings).toMatchObject([{ code: 'SHADOWED' }]);
+    expect((await fleet.finish(fleet.config.set('limits/max', 3, { force: true }))).warnings).toMatchObject([
+      { code: 'SHADOWED' },
+    ]);
   });
 
   it('is no news in a rollback to the value that it has', async () => {
     const fleet = await Fleet.start();
     const toRevision = await fleet.set(5, 'limits/max', 'local');
     await fleet.add({ layers: LAYERS });
-    expect((await fleet.finish(fleet.config.rollback('limits/max', { toRevision, force: true }))).warnings ?? []).toEqual([]);
+    expect(
+      (await fleet.finish(fleet.config.rollback('limits/max', { toRevision, force: true }))).warnings ?? [],
+    ).toEqual([]);
   });
 
   it('is unused if its only other reader does not declare it', async () => {

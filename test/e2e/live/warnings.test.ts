@@ -40,7 +40,9 @@ describe('the warnings of every write', () => {
     const fleet = await Fleet.start();
     await fleet.set(7, 'limits/max', 'team');
     await fleet.add({ layers: ['app', 'team'] });
-    expect(codes(await fleet.finish(fleet.config.set('limits/max', 2, { force: true })))).toEqual(['SHADOWED limits/max']);
+    expect(codes(await fleet.finish(fleet.config.set('limits/max', 2, { force: true })))).toEqual([
+      'SHADOWED limits/max',
+    ]);
     expect(codes(await fleet.finish(fleet.config.set('limits/min', 2)))).toEqual([]);
     await fleet.finish(fleet.operator.config('team').rollout([set('limits/min', 9)], { stages: [1] }));
     expect(codes(await fleet.finish(fleet.config.set('limits/min', 3)))).toEqual(['SHADOWED limits/min']);

@@ -72,7 +72,8 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
   async check(given: Candidate): Promise<Validation> {
     const { source, hooks, sleeps } = this.parts;
     const layers = source.layersOf(given);
-    const candidate = { id: given.id, namespace: given.namespace, changes: layers.flatMap(({ changes }) => changes) };
+    const { id, namespace, wantsDeclared } = given;
+    const candidate = { id, namespace, wantsDeclared, changes: layers.flatMap(({ changes }) => changes) };
     const pace = sleeps.pacer();
     // A roll-out in another layer may end either way.
     const others = this.#candidates;

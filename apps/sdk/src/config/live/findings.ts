@@ -60,10 +60,12 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
   // A default such as a random id differs on every run.
   const again = written.length + renamed.length === 0 ? after : await trial.run(after.input);
   const noise = changedPaths(after, again ?? after, { isCertain: true });
+  // A plain write spares the validator these invalid inputs.
+  const converted = candidate.wantsDeclared === true ? [] : ofKind('changed');
   const defaulted = [
     ...removed.filter((each) => fieldAt(after.output, each) !== undefined),
     ...(previous === null ? [] : await filledIn(trial, previous, renamed, noise)),
-    ...(await ignoredOf(trial, ofKind('changed'), noise, { other: INVALID, isDropped: false })),
+    ...(await ignoredOf(trial, converted, noise, { other: INVALID, isDropped: false })),
   ];
   // A value that equals the default can be removed too, but not made invalid.
   const removable = await ignoredOf(trial, ofKind('dropped'), noise, { other: undefined, isDropped: true });
@@ -76,7 +78,7 @@ export async function findingsOf(trial: Trial): Promise<Findings> {
       previous === null ||
       changedPaths(previous, after, { countsOrder: true }).length > 0,
     unused: keysOf(unused),
-    declared: keysOf(await declaredNear(trial, unused)),
+    declared: candidate.wantsDeclared === true ? keysOf(await declaredNear(trial, unused)) : [],
     defaulted: keysOf(defaulted),
   };
 }

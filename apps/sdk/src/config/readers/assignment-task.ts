@@ -43,6 +43,10 @@ export class AssignmentTask implements CanaryCandidate {
     return this.assignment.otherLayers;
   }
 
+  get wantsDeclared(): boolean | undefined {
+    return this.assignment.wantsDeclared;
+  }
+
   get isActive(): boolean {
     return !this.#hasFailed && !this.#ended.signal.aborted;
   }

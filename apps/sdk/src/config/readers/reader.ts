@@ -4,6 +4,8 @@ export type ReaderReport = Omit<RequestOf<'configReport'>, 'lease' | 'reader'>;
 
 /** The changes of one roll-out. */
 export type Candidate = Pick<RolloutAssignment, 'id' | 'namespace' | 'changes'> & {
+  /** The question of a plain write, which needs only the verdict and the slips. */
+  readonly wantsDeclared?: boolean | undefined;
   readonly otherLayers?: RolloutAssignment['otherLayers'];
 };
 

@@ -96,7 +96,10 @@ export class WriteCheck {
     );
   }
 
-  private async judge(layers: Layers, { may, deadlineMs, isAsked, isStrict = false, mayBeHidden }: Terms): Promise<WireError | null> {
+  private async judge(
+    layers: Layers,
+    { may, deadlineMs, isAsked, isStrict = false, mayBeHidden }: Terms,
+  ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
     const own = this.ownObjections(layers, may);
     if (own.length > 0) return refusalOf(own);
@@ -154,5 +157,9 @@ const isChecked = (command: Command): boolean =>
 
 function roleOf(command: Command): Omit<Terms, 'may' | 'deadlineMs'> {
   const isSync = command.type === 'syncStep' || command.type === 'syncCommit';
-  return { isAsked: 'plan' in command || ('rollout' in command && command.rollout !== null), mayBeHidden: isSync, isStrict: command.type === 'checkStart' && command.isStrict };
+  return {
+    isAsked: 'plan' in command || ('rollout' in command && command.rollout !== null),
+    mayBeHidden: isSync,
+    isStrict: command.type === 'checkStart' && command.isStrict,
+  };
 }
