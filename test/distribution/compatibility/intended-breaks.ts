@@ -33,6 +33,7 @@ export const INTENDED_BREAKS: readonly IntendedBreak[] = [
       '@latchkey/sdk fencedWrite(sql): changed from SqlRunner to Sql',
     ],
   },
+  { surface: 'sdk', changelog: '`SECRET_DELETED`', reported: [/no longer includes "(SECRET_DELETED|MASKED)"$/] },
   { surface: 'sdk', changelog: '`onSlowInflow`', reported: [/\.onSlowInflow: removed$/] },
   { surface: 'sdk', changelog: '`RunOnceResult`', reported: [/\.runOnce\b/] },
 ];
