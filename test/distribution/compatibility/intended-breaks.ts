@@ -34,6 +34,7 @@ export const INTENDED_BREAKS: readonly IntendedBreak[] = [
     ],
   },
   { surface: 'sdk', changelog: '`SECRET_DELETED`', reported: [/no longer includes "(SECRET_DELETED|MASKED)"$/] },
+  { surface: 'http', changelog: '`SECRET_DELETED`', reported: [/code: fewer choices$/] },
   { surface: 'sdk', changelog: '`onSlowInflow`', reported: [/\.onSlowInflow: removed$/] },
   { surface: 'sdk', changelog: '`RunOnceResult`', reported: [/\.runOnce\b/] },
 ];

@@ -37,8 +37,7 @@ export async function rollBackKey(
   request: RequestOf<'configRollback'> & { readonly key: string },
   call: RunCall,
 ): Promise<ConfigDiffResult> {
-  const { reader, past } = parts;
-  const { origin } = call;
+  const [{ reader, past }, { origin }] = [parts, call];
   const {
     toRevision: targetRevision,
     mustExist = false,
