@@ -37,5 +37,5 @@ HEALTHCHECK --interval=5s --timeout=4s --start-period=30s --retries=6 \
 # Process 1 gets only the signals that it handles, so a command that is still starting would miss SIGTERM.
 # `-s` lets tini run below another init. The base image's entry point, if it has one, puts `node` before a script or a flag.
 ENTRYPOINT ["tini", "-s", "--", "sh", "-c", "exec $(command -v docker-entrypoint.sh) \"$@\"", "sh"]
-# A container has its own 127.0.0.1: who can reach the port is decided where it is published.
+# A container has its own 127.0.0.1, so the node listens on all addresses. It needs authentication or LATCHKEY_AUTH=off for that.
 CMD ["sh", "-c", "LATCHKEY_CLIENT_HOST=${LATCHKEY_CLIENT_HOST:-0.0.0.0} exec sh tools/with-runtime-settings.sh node --enable-source-maps dist/server/bundle/main.js"]

@@ -36,6 +36,8 @@ x-node-settings: &node-settings
   LATCHKEY_CLUSTER_ID: ${LATCHKEY_CLUSTER_ID:-latchkey-compose}
   LATCHKEY_PEERS: n1=http://n1:7401,n2=http://n2:7401,n3=http://n3:7401
   LATCHKEY_CLIENT_HOST: 0.0.0.0
+  # The ports are published on 127.0.0.1 only. Set LATCHKEY_BOOTSTRAP_TOKEN before you publish them further.
+  LATCHKEY_AUTH: 'off'
   LATCHKEY_CLIENT_PORT: '7301'
   LATCHKEY_PEER_HOST: 0.0.0.0
   LATCHKEY_PEER_PORT: '7401'

@@ -25,6 +25,7 @@ import { FIXES_2_0_LIVE_VALUES } from './fixes/2.0.0-live-values.mjs';
 import { FIXES_2_0_KEYS_AND_CLIENTS } from './fixes/2.0.0-keys-and-clients.mjs';
 import { FIXES_2_0_JOBS } from './fixes/2.0.0-jobs.mjs';
 import { FIXES_2_0_WRITES } from './fixes/2.0.0-writes.mjs';
+import { FIXES_2_0_NODES } from './fixes/2.0.0-nodes.mjs';
 import { FIXES_0_2 } from './fixes/0.2.0.mjs';
 import { FIXES_0_3 } from './fixes/0.3.0.mjs';
 import { FIXES_0_4 } from './fixes/0.4.0.mjs';
@@ -68,6 +69,7 @@ export const MUTANTS = [
   ...FIXES_2_0_SECRETS,
   ...FIXES_2_0_JOBS,
   ...FIXES_2_0_WRITES,
+  ...FIXES_2_0_NODES,
   ...FIXES_0_2,
   ...FIXES_0_3,
   ...FIXES_0_4,

@@ -26,11 +26,16 @@ import { logWarnings } from './logging/log-warnings.js';
 import { NestLogger } from './logging/nest-logger.js';
 import { Metrics } from './metrics/metrics.js';
 import type { NodeSettings } from './settings/settings.js';
+import { SettingsError } from './settings/settings-error.js';
 import { acceptClientTls } from './tls/client-tls.js';
 
 /** How long a stop waits for requests in flight. */
 const DRAIN_MS = 200;
 const DRAIN_STEP_MS = 10;
+
+const noAuthentication = (host: string): string =>
+  `is empty or unset, and the cluster has no authentication, so anyone who reaches ${host} would have full access. ` +
+  'Set it on every node to the output of `openssl rand -hex 32`, or set LATCHKEY_AUTH=off to accept that';
 
 export type RunningNode = {
   /** Where clients connect. */
@@ -91,9 +96,15 @@ export async function buildNode(
   const sockets = followSockets(app.getHttpServer());
   app.get(ApiDocs).describe(app);
   const clusterNode = app.get(ClusterNode);
-  app.get(NodeEvents).onFailed((error) => {
+  const fail = (error: Error): void => {
     clusterNode.beginStop();
     onFailed(error);
+  };
+  app.get(NodeEvents).onFailed(fail);
+  // Only the cluster's state tells whether "latchkey auth enable" was run. Until then the node serves no client.
+  clusterNode.onCaughtUp(() => {
+    if (settings.requiresAuth === true && !settings.bootstrapToken && !clusterNode.state.reader.auth.isEnabled)
+      fail(new SettingsError('LATCHKEY_BOOTSTRAP_TOKEN', noAuthentication(settings.clientHost)));
   });
   app.get(NodeEvents).onRemoved(onRemoved);
   const clock = app.get<SystemClock>(CLOCK);

@@ -73,6 +73,7 @@ export async function runNode(): Promise<StartedNode> {
     logger.fatal('stopping at once', { error });
     // The node may have been fenced, and an immediate restart would only take the database back from the new process.
     if (error instanceof LogStoreError) exitForDatabase(error);
+    if (error instanceof SettingsError) exitWithLine(error.message, EXIT.wrongSetting);
     if (error instanceof HistoryLostError)
       exitWithLine(
         `local state is invalid (${error.reason}); restart the node to resync it from the leader: ${error.message}`,

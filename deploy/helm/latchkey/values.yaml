@@ -31,7 +31,8 @@ storage:
     # Defaults to the cluster's default class. Use block storage, not NFS or SMB.
     storageClass: ''
 
-# A Secret with the keys peer-secret, encryption-keys and, with authentication, bootstrap-token. Generated if empty.
+# A Secret with the keys peer-secret, encryption-keys and, with authentication, bootstrap-token. If empty,
+# `helm install` generates it, but `helm template` does not.
 existingSecret: ''
 
 auth:

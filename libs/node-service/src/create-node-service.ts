@@ -42,6 +42,7 @@ import { RequestExecutor, type ExecutorParts } from './requests/request-executor
 import { WatchHub } from './watch/watch-hub.js';
 import { WatchOpener } from './watch/watch-opener.js';
 import { EvictionWatches } from './locks/eviction-watches.js';
+import { ActiveKeyCheck } from './secrets/active-key-check.js';
 import { AesGcmCipher } from './secrets/aes-gcm-cipher.js';
 import { SecretSealer } from './secrets/secret-sealer.js';
 import { concealed } from './secrets/past-secrets.js';
@@ -235,6 +236,7 @@ function configParts(
     new AesGcmCipher(limits.encryptionKeys ?? new Map(), random),
     limits.nodeId,
     limits.standbys,
+    new ActiveKeyCheck({ reader, peers: node.peers, connectedPeers: () => node.replica.status().connectedPeers }),
   );
   const checker = new SchemaChecker({ reader, sealer, jobs, scheduler: schedulerOf(clock) });
   const secrets = new SecretWrites(sealer, reader, readBarrier, schedulerOf(clock));

@@ -62,8 +62,10 @@ export {
   proposedAtMsOf as proposedAtMsOfEnvelope,
 } from './proposals/proposal-envelope.js';
 export { isACopy } from './copies/copy-errors.js';
-export { CopyWatch, type CopyWatchOptions, type FoundCopy, type StoreRepairs } from './copies/copy-watch.js';
-export type { Change, Verdict } from './copies/verdict.js';
+export { CopyWatch, type CopyWatchOptions, type StoreRepairs } from './copies/copy-watch.js';
+export { settleAlone } from './copies/settle-origin.js';
+export type { FoundCopy, OriginCheck, StoreOrigin } from './ports/store-origin.js';
+export { judgeStore, type Change, type Verdict } from './copies/verdict.js';
 export type {
   CopySession,
   LogEnd,

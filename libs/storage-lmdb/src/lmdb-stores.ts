@@ -1,5 +1,6 @@
-import type { CheckpointStore, IdentityStore, LogStore, StoreVerifier } from '@latchkey/replica';
+import type { CheckpointStore, IdentityStore, LogStore, StoreOrigin, StoreVerifier } from '@latchkey/replica';
 import { LmdbCheckpointStore } from './checkpoint/lmdb-checkpoint-store.js';
+import { directoryOrigin } from './identity/directory-origin.js';
 import { LmdbIdentityStore } from './identity/lmdb-identity-store.js';
 import { LmdbVerifier } from './lmdb-verifier.js';
 import { LmdbLogStore } from './log/lmdb-log-store.js';
@@ -10,6 +11,7 @@ export type LmdbStores = {
   readonly checkpoints: CheckpointStore;
   readonly identity: IdentityStore;
   readonly verifier: StoreVerifier;
+  readonly origin: StoreOrigin;
 };
 
 /** The stores of one node in one directory. `logStore.load` opens or creates them, and `logStore.close` closes them all. */
@@ -21,5 +23,6 @@ export function createLmdbStores(options: LmdbStoreOptions): LmdbStores {
     checkpoints,
     identity: new LmdbIdentityStore(directory, checkpoints),
     verifier: new LmdbVerifier(directory),
+    origin: directoryOrigin(directory),
   };
 }

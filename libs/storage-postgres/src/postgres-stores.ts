@@ -1,8 +1,9 @@
-import type { CheckpointStore, IdentityStore, LogStore, StoreVerifier } from '@latchkey/replica';
+import type { CheckpointStore, IdentityStore, LogStore, StoreOrigin, StoreVerifier } from '@latchkey/replica';
 import { KeptConnection } from './connection/kept-connection.js';
 import { sessionName } from './connection/pooler/session-names.js';
 import { durabilityWaivers } from './connection/statements/server-check.js';
 import { slowSteps } from './connection/link/slow-steps.js';
+import { postgresOrigin } from './copies/postgres-copy-watch.js';
 import { PostgresCheckpointStore } from './postgres-checkpoint-store.js';
 import { PostgresIdentityStore } from './postgres-identity-store.js';
 import { PostgresLogStore, type PostgresLogStoreOptions } from './postgres-log-store.js';
@@ -15,6 +16,7 @@ export type PostgresStores = {
   readonly checkpoints: CheckpointStore;
   readonly identity: IdentityStore;
   readonly verifier: StoreVerifier;
+  readonly origin: StoreOrigin;
   readonly durabilityWaivers: readonly string[];
   /** Describes space that the store cannot free. */
   readonly bloat: () => readonly string[];
@@ -38,6 +40,7 @@ export function createPostgresStores(options: PostgresLogStoreOptions): Postgres
     checkpoints,
     identity,
     verifier,
+    origin: postgresOrigin(options, logStore.owner),
     bloat,
     delays: () => slowSteps(url),
     durabilityWaivers: durabilityWaivers(url),

@@ -24,6 +24,7 @@ function responsesFor(installed: readonly Manifest[]): Map<string, unknown> {
   const responses = new Map<string, unknown>([
     ['/api', { versions: ['v1'] }],
     ['/apis', { groups }],
+    [`/api/v1/namespaces/${NAMESPACE}/secrets`, { apiVersion: 'v1', kind: 'SecretList', items: [] }],
   ]);
   for (const [groupVersion, kinds] of Object.entries(KINDS)) {
     const resources = kinds.map((kind) => ({ kind, name: pluralOf(kind), namespaced: true, verbs: ['get'] }));
@@ -40,6 +41,9 @@ function responsesFor(installed: readonly Manifest[]): Map<string, unknown> {
   }
   return responses;
 }
+
+/** Renders the chart as `helm install` does. */
+export const renderInstall = (values: Values = {}): Promise<Manifest[]> => renderUpgrade([], values);
 
 /** Renders the chart as an upgrade of `installed` does. */
 export const renderUpgrade = (installed: readonly Manifest[], values: Values = {}): Promise<Manifest[]> =>

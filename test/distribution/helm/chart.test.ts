@@ -4,18 +4,24 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { Environment } from '../../../apps/server/src/settings/environment.js';
 import { readSource } from '../../repo/rules/source-files.js';
-import { renderUpgrade } from './api-server.js';
+import { renderInstall, renderUpgrade } from './api-server.js';
 import { CHART, environmentOf, find, helm, type Manifest, podOf, render, secretValue } from './chart.js';
 
 const PLAIN = { tls: { enabled: false }, auth: { enabled: false } };
 
 let defaults: Manifest[];
 beforeAll(async () => {
-  defaults = await render();
+  defaults = await renderInstall();
 });
 
 it.each([{}, { ...PLAIN, storage: { type: 'embedded' } }])('passes helm lint with %j', async (values) => {
   expect(await helm(['lint', '--strict', CHART], values)).toContain('0 chart(s) failed');
+});
+
+it('generates no keys under helm template, and opens the port only if told to', async () => {
+  const release = await render(PLAIN);
+  expect(release.map(({ metadata }) => metadata.name)).not.toContain('latchkey-secrets');
+  expect([environmentOf(release)['LATCHKEY_AUTH'], environmentOf(defaults)['LATCHKEY_AUTH']]).toEqual(['off', undefined]);
 });
 
 it('deploys the version of the package', () => {
@@ -72,7 +78,7 @@ describe('values', () => {
         type === 'string' ? 'a: b' : 8_640_000_000,
       ]),
     );
-    const environment = environmentOf(await render({ ...PLAIN, settings }));
+    const environment = environmentOf(await render({ tls: PLAIN.tls, settings }));
     const added = Object.keys(environment).filter((name) => !(name in environmentOf(defaults)));
     expect(added).toHaveLength(Object.keys(settings).length);
     expect(Object.keys(new Environment())).toEqual(expect.arrayContaining(added));
@@ -126,7 +132,7 @@ describe('an upgrade', () => {
     expect(upgraded.map(({ metadata }) => metadata.name)).not.toContain('latchkey-secrets');
     expect(find(upgraded, 'Secret', 'latchkey-ca')).toEqual(find(defaults, 'Secret', 'latchkey-ca'));
     expect(podOf(upgraded)).toEqual(podOf(defaults));
-    expect(find(await render(PLAIN), 'Secret', 'latchkey-secrets')).not.toEqual(
+    expect(find(await renderInstall(PLAIN), 'Secret', 'latchkey-secrets')).not.toEqual(
       find(defaults, 'Secret', 'latchkey-secrets'),
     );
   });

@@ -8,8 +8,8 @@ import { TestAuthority } from '../../support/certificates.js';
 import { CLI_ENTRY } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createDatabase } from '../../support/postgres.js';
-import { renderUpgrade } from './api-server.js';
-import { environmentOf, find, type Manifest, NAMESPACE, render, secret, secretValue } from './chart.js';
+import { renderInstall, renderUpgrade } from './api-server.js';
+import { environmentOf, find, type Manifest, NAMESPACE, secret, secretValue } from './chart.js';
 import { LoopbackPods } from './loopback-pods.js';
 
 async function chartPorts() {
@@ -42,7 +42,7 @@ describe('the default release, on Postgres', { tags: ['postgres'] }, () => {
   beforeAll(async () => {
     for (const ordinal of [0, 1, 2, 3]) databases.push(secret(`db-${ordinal}`, { url: await createDatabase() }));
     ports = await chartPorts();
-    release = await render({ ports });
+    release = await renderInstall({ ports });
     pods = new LoopbackPods([...release, ...databases]);
     credentials = {
       token: secretValue(release, 'latchkey-secrets', 'bootstrap-token'),
@@ -120,7 +120,7 @@ it('runs on the embedded store with existing Secrets, and keeps its data in the 
   const hosts = [`latchkey-0.latchkey-headless.${NAMESPACE}.svc.cluster.local`];
   const { cert, key, ca } = await authority.node('latchkey-0', { hosts });
   const token = 'the-bootstrap-token-of-the-helm-test';
-  const release = await render({
+  const release = await renderInstall({
     replicas: 1,
     ports: await chartPorts(),
     storage: { type: 'embedded' },

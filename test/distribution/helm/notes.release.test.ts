@@ -1,11 +1,11 @@
 // @module-tag helm
 import { expect, it } from 'vitest';
-import { withApiServer } from './api-server.js';
-import { CHART, helm, render, type Values } from './chart.js';
+import { renderInstall, withApiServer } from './api-server.js';
+import { CHART, helm, type Values } from './chart.js';
 
 /** The warnings of an upgrade of three pods, of which `readyReplicas` are ready. */
 async function warningsOf(readyReplicas: number, values: Values): Promise<string[]> {
-  const installed = (await render()).map((manifest) => ({ ...manifest, status: { readyReplicas } }));
+  const installed = (await renderInstall()).map((manifest) => ({ ...manifest, status: { readyReplicas } }));
   const args = ['install', 'latchkey', CHART, '--dry-run=server', '--disable-openapi-validation'];
   return (await withApiServer(installed, (kubeconfig) => helm(args, values, kubeconfig))).match(/^WARNING.*/gm) ?? [];
 }

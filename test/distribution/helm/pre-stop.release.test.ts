@@ -5,14 +5,15 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { scratchDirectory } from '../../support/scratch.js';
-import { podOf, render } from './chart.js';
+import { renderInstall } from './api-server.js';
+import { podOf } from './chart.js';
 import { LoopbackPods } from './loopback-pods.js';
 
 const ORDINALS = [0, 1, 2];
 
 it('after an uninstall, a majority of the hooks do not wait for the DNS names that are gone', async () => {
   const [client] = await freePorts(3);
-  const release = await render({ storage: { type: 'embedded' }, ports: { client, peer: client + 1 } });
+  const release = await renderInstall({ storage: { type: 'embedded' }, ports: { client, peer: client + 1 } });
   await using pods = new LoopbackPods(release);
   for (const ordinal of ORDINALS) pods.start(ordinal);
   await pods.waitFor('readinessProbe', ...ORDINALS);

@@ -8,7 +8,7 @@ import { printed } from '../../repo/docs/examples/page-shell.js';
 import { readSource } from '../../repo/rules/source-files.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createDatabase } from '../../support/postgres.js';
-import { renderUpgrade } from './api-server.js';
+import { renderInstall, renderUpgrade } from './api-server.js';
 import { find, type Manifest, REQUIRED_VALUES, render, secret, secretValue, type Values } from './chart.js';
 import { LoopbackPods } from './loopback-pods.js';
 
@@ -56,7 +56,7 @@ async function restoreFrom(source: 'a backup' | 'a surviving store', type: 'embe
   const [client] = await freePorts(2);
   const values = { ports: { client, peer: client + 1 }, storage: { ...REQUIRED_VALUES.storage, type } };
   const storeVariable = type === 'embedded' ? /LATCHKEY_DATA_DIR/ : /LATCHKEY_DATABASE_URL_FILE/;
-  const original = await render({ ...values, replicas: 1 });
+  const original = await renderInstall({ ...values, replicas: 1 });
   const oldDatabases = await emptyDatabases(type);
   const pods = new LoopbackPods([...original, ...oldDatabases]);
   onTestFinished(() => pods[Symbol.asyncDispose]());

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { renderUpgrade } from './api-server.js';
+import { renderInstall, renderUpgrade } from './api-server.js';
 import { CHART, find, helm, type Manifest, NAMESPACE, podOf, render } from './chart.js';
 
 const PLAIN = { tls: { enabled: false } };
@@ -33,7 +33,7 @@ describe('replacing pods', () => {
   });
 
   it('refuses to replace running pods that lack the hook, and names the step', async () => {
-    const installed = await render(PLAIN);
+    const installed = await renderInstall(PLAIN);
     delete podOf(installed).containers[0].lifecycle;
     await expect(renderUpgrade(installed, PLAIN)).rejects.toThrow('kubectl scale statefulset/latchkey --replicas=0');
     find(installed, 'StatefulSet').spec.replicas = 0;

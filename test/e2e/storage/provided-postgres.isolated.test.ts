@@ -11,6 +11,7 @@ import { createPostgresStores } from '@latchkey/storage-postgres';
 import { Client } from 'pg';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { accountFor } from '../../../apps/cli/src/postgres/postgres-account.js';
+import { StoreConnection } from '../../../libs/storage-postgres/src/connection/store-connection.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createDatabase, queryOnce, startNewPostgres, urlOfDatabase } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';
@@ -222,6 +223,13 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     await once(proxy.listen(proxyPort, '127.0.0.1'), 'listening');
     await expectToWork(`${url}&port=${proxyPort}`);
     expect(warn.mock.calls).toEqual([[expect.stringMatching(/^channel_binding.*only without it/), 'LatchkeyWarning']]);
+  });
+
+  it('encrypts without an sslmode, as psql does', async () => {
+    const connection = await StoreConnection.open(urlWith(''), 'default-mode');
+    onTestFinished(() => connection.end());
+    const { rows } = await connection.client.query('SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()');
+    expect(rows).toEqual([{ ssl: true }]);
   });
 
   it('works with each fix', async () => {

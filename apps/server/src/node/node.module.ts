@@ -23,6 +23,7 @@ import type { Clock, PeerTransport } from '@latchkey/replica';
 import { ForkedConfigJobs } from '../config/forked-config-jobs.js';
 import { LOGGERS } from '../logging/part-logger.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
+import { guardAlone } from '../standby/copies/guard-alone.js';
 import { createPeerTransport, createStores } from './adapters.js';
 import { WitnessFile } from './witness-file.js';
 import { SYSTEM_RANDOM } from './system-random.js';
@@ -43,9 +44,11 @@ const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModule
 
 async function nodeServiceOf(options: NodeModuleOptions, clock: Clock, jobs: ForkedConfigJobs): Promise<NodeService> {
   const { settings, loggers } = options;
+  const logger = loggers.part('store');
+  const stores = options.stores ?? (await createStores(settings, logger));
   return createNodeService({
     options: { ...settings, canHavePeers: settings.peerSecret !== '' || settings.transport !== 'socketio' },
-    stores: options.stores ?? (await createStores(settings, loggers.part('store'))),
+    stores: settings.standby === true ? stores : guardAlone(stores, { settings, logger, clock }),
     transport: options.transport ?? (await createPeerTransport(settings, loggers.part('peers'))),
     witness: settings.storage === 'memory' ? undefined : new WitnessFile(settings, loggers.part('node')),
     clock,

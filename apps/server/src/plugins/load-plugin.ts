@@ -53,7 +53,7 @@ export async function createPluginStores(
   logger?: PartLogger,
 ): Promise<Stores> {
   const { nodeId, clusterId, dataDir, databaseUrl } = settings;
-  const { logStore, checkpoints, identity, verifier } = await create(STORAGE, source, {
+  const { logStore, checkpoints, identity, verifier, origin } = await create(STORAGE, source, {
     nodeId,
     clusterId,
     dataDir,
@@ -61,7 +61,7 @@ export async function createPluginStores(
     logger,
     options,
   });
-  return { logStore, checkpoints, identity, verifier: verifier ?? null };
+  return { logStore, checkpoints, identity, verifier: verifier ?? null, ...(origin && { origin }) };
 }
 
 /** @throws SettingsError as `createPluginStores` does */

@@ -103,6 +103,10 @@ export class Environment {
 
   LATCHKEY_ENCRYPTION_KEYS = '';
 
+  /** `off` lets a node listen beyond loopback while its cluster has no authentication. */
+  @IsIn(['', 'off'], { message: 'must be off, or unset; LATCHKEY_BOOTSTRAP_TOKEN turns authentication on' })
+  LATCHKEY_AUTH = '';
+
   @Matches(TOKEN, { message: TOKEN_RULE })
   LATCHKEY_BOOTSTRAP_TOKEN = '';
 

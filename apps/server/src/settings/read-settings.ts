@@ -44,11 +44,14 @@ export function readSettings(variables: Variables, factories: PluginFactories = 
   const settings = checkTogether(environment, factories);
   const keys = readEncryptionKeys(environment.LATCHKEY_ENCRYPTION_KEYS, variables['LATCHKEY_ENCRYPTION_KEYS_FILE']);
   const databaseUrlFile = variables['LATCHKEY_DATABASE_URL_FILE'];
+  const listensBeyondLoopback = !isLoopback(settings.clientHost);
   return {
     ...settings,
     ...(databaseUrlFile && { databaseUrlFile }),
     ...readStandby(environment, settings),
-    listensBeyondLoopback: !isLoopback(settings.clientHost),
+    listensBeyondLoopback,
+    // Mutual TLS admits only clients with a certificate.
+    requiresAuth: listensBeyondLoopback && environment.LATCHKEY_AUTH !== 'off' && settings.clientTls?.mode !== 'mutual',
     ...keys,
     secretFiles: new SecretFiles(variables, keys.encryptionKeys),
   };

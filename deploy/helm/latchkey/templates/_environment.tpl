@@ -53,6 +53,9 @@ Kubernetes expands only variables that are defined earlier in the list.
 {{- if .Values.auth.enabled }}
 - name: LATCHKEY_BOOTSTRAP_TOKEN_FILE
   value: /etc/latchkey/secrets/bootstrap-token
+{{- else }}
+- name: LATCHKEY_AUTH
+  value: 'off'
 {{- end }}
 - name: LATCHKEY_QUOTA_BYTES
   value: {{ mul .Values.quotaMiB 1048576 | quote }}

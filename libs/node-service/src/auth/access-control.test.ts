@@ -34,7 +34,7 @@ const codeOf = async (call: Promise<unknown> | null): Promise<unknown> =>
       );
 
 /** A node whose next read barrier applies the commands in `lagging`. */
-function setUp(applied = ENABLE, hasBootstrapToken = false) {
+function setUp(applied = ENABLE, requiresAuth = false) {
   const [clock, log, lagging] = [new VirtualClock(), new LocalLog(), new Array<Command>()];
   const changes = new AccessChanges(log.machine, clock);
   const apply = (...commands: Command[]): void =>
@@ -43,7 +43,7 @@ function setUp(applied = ENABLE, hasBootstrapToken = false) {
   apply(...applied);
   const node = { hasCaughtUp: true };
   const readBarrier = vi.fn(() => clock.settle().then(() => apply(...lagging.splice(0))));
-  const tokens = { hasBootstrapToken, install: vi.fn(async (): Promise<void> => undefined) };
+  const tokens = { requiresAuth, install: vi.fn(async (): Promise<void> => undefined) };
   const parts: AccessParts = { reader: log.machine, node, readBarrier, proposer: log, tokens, changes, clock };
   return { access: new AccessControl(parts), parts, clock, log, lagging, apply, node, readBarrier, tokens, changes };
 }

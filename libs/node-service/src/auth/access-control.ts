@@ -33,7 +33,7 @@ export type AccessParts = {
   readonly node: Pick<ClusterNode, 'hasCaughtUp'>;
   readonly readBarrier: () => Promise<unknown>;
   readonly proposer: Pick<Proposer, 'propose'>;
-  readonly tokens: Pick<ConfiguredTokens, 'hasBootstrapToken' | 'install'>;
+  readonly tokens: Pick<ConfiguredTokens, 'requiresAuth' | 'install'>;
   readonly changes: Pick<AccessChanges, 'subscribe'>;
   readonly clock: Pick<Clock, 'wallTimeMs'>;
 };
@@ -48,7 +48,7 @@ export class AccessControl {
   constructor(private readonly parts: AccessParts) {}
 
   get isEnabled(): boolean {
-    return this.parts.reader.auth.isEnabled || this.parts.tokens.hasBootstrapToken;
+    return this.parts.reader.auth.isEnabled || this.parts.tokens.requiresAuth;
   }
 
   /** Needs no leader for a credential that this node knows. @throws WireError UNAUTHENTICATED, UNAVAILABLE */
@@ -87,7 +87,7 @@ export class AccessControl {
   /** Why the caller is denied, by the state applied so far; null if it is allowed. */
   denial(principal: Principal, needs: readonly Need[] = NO_NEEDS): ErrorBody | null {
     const { reader, tokens } = this.parts;
-    if (!reader.auth.isEnabled) return tokens.hasBootstrapToken ? BOOTSTRAPPING : null;
+    if (!reader.auth.isEnabled) return tokens.requiresAuth ? BOOTSTRAPPING : null;
     const actor = this.actorOf(principal);
     if (actor === null) return unauthenticated(reader.auth, principal);
     for (const need of needs) if (!meets(reader, actor, need)) return permissionDenied(actor, need);

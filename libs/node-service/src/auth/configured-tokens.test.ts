@@ -28,7 +28,7 @@ it('installs each token once, as an administrator, and a restart does not undo a
   const { tokens, log, logs, identities } = setUp(BOTH);
   await Promise.all([tokens.install(), tokens.install()]);
   await tokens.install();
-  expect([tokens.hasBootstrapToken, ...identities('first', 'spare')]).toEqual([true, 'admin', 'recovery']);
+  expect([tokens.requiresAuth, ...identities('first', 'spare')]).toEqual([true, 'admin', 'recovery']);
   expect(log.proposed).toMatchObject(
     ['bootstrap', 'recover'].map((reason) => ({ reason, roles: ['admin'], ttlMs: 0, force: false })),
   );
@@ -90,7 +90,7 @@ it('installs the tokens of live standbys only, and each once', async () => {
     processes.push({ liveness, build: { tokenHashes: tokenHashesOf({ recoveryToken: liveness }) } });
   await clock.advance(3 * BEAT_MS);
   tokens.stop();
-  expect([tokens.hasBootstrapToken, logs.length, ...identities('live', 'silent', 'absent')]).toEqual([
+  expect([tokens.requiresAuth, logs.length, ...identities('live', 'silent', 'absent')]).toEqual([
     false,
     1,
     'recovery',

@@ -10,7 +10,7 @@ import { principalOf } from './principal.js';
 const RETRY_MS = 250;
 
 export type ConfiguredTokensParts = {
-  readonly options: Pick<NodeOptions, 'nodeId' | 'bootstrapToken' | 'recoveryToken' | 'standbys'>;
+  readonly options: Pick<NodeOptions, 'nodeId' | 'bootstrapToken' | 'recoveryToken' | 'requiresAuth' | 'standbys'>;
   readonly reader: Pick<StateReader, 'auth'>;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly clock: Clock;
@@ -32,7 +32,7 @@ export function tokenHashesOf({
 /** Installs the admin tokens in a node's settings. The log accepts each once, so a restart does not undo a revocation. */
 export class ConfiguredTokens {
   /** The node must not serve as an open cluster, whatever it has applied so far. */
-  readonly hasBootstrapToken: boolean;
+  readonly requiresAuth: boolean;
   private readonly pending: IssueCommand[] = [];
   private readonly seen = new Set<string>();
   private installing: Promise<void> | null = null;
@@ -41,7 +41,7 @@ export class ConfiguredTokens {
 
   constructor(private readonly parts: ConfiguredTokensParts) {
     const own = tokenHashesOf(parts.options);
-    this.hasBootstrapToken = own.bootstrap !== undefined;
+    this.requiresAuth = own.bootstrap !== undefined || parts.options.requiresAuth === true;
     this.enqueue(own);
   }
 

@@ -49,6 +49,7 @@ import { RestoreJump } from '../upgrade/restore-jump.js';
 import { ServingBarrier } from '../upgrade/serving-barrier.js';
 import { VersionFloor } from '../upgrade/version-floor.js';
 import { HistoryReclaimer } from '../history/history-reclaimer.js';
+import { Listeners } from './listeners.js';
 import { StoreFailures } from '../health/store-failures.js';
 import { StateMismatches } from '../health/state-mismatches.js';
 import { WriteTest } from '../health/write-test.js';
@@ -104,6 +105,8 @@ export class ClusterNode {
   private readonly reclaimer: HistoryReclaimer;
   private readonly barrier: ServingBarrier;
   private readonly updater: ClusterUpdater;
+  private readonly catchUps = new Listeners<null>();
+  readonly onCaughtUp = this.catchUps.add;
   private readonly router = new LeaderRequestRouter();
   private readonly commitAwaiters: (() => boolean)[] = [];
   private readonly periodicCheckpoints: PeriodicCheckpoints;
@@ -398,6 +401,7 @@ export class ClusterNode {
         await this.barrier.readBarrier();
         this.caughtUpOnce = true;
         this.caughtUp = leaderLosses === this.leaderLosses;
+        this.catchUps.tell(null);
       } catch {
         // No leader within the read's time.
         if (HAS_ENDED.has(this.replica.status().phase)) return;

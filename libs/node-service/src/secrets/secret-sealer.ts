@@ -39,6 +39,7 @@ export class SecretSealer {
     readonly nodeId: string,
     /** The processes that must be able to open what this one seals. */
     readonly standbys?: Standbys,
+    private readonly keyCheck?: { assertRight(sealer: SecretSealer): void },
   ) {}
 
   get keyIds(): readonly string[] {
@@ -61,6 +62,7 @@ export class SecretSealer {
         { field: 'value' },
       );
     this.refuseToSplitKeys();
+    this.keyCheck?.assertRight(this);
     return this.encrypt(key, plain, requestId);
   }
 

@@ -7,7 +7,7 @@ export const OPEN_ACCESS: AccessControl = new AccessControl({
   node: { hasCaughtUp: true },
   readBarrier: () => Promise.resolve(),
   proposer: { propose: () => Promise.reject(new Error('an open cluster writes no audit entries')) },
-  tokens: { hasBootstrapToken: false, install: () => Promise.resolve() },
+  tokens: { requiresAuth: false, install: () => Promise.resolve() },
   changes: { subscribe: () => () => undefined },
   clock: { wallTimeMs: () => 0 },
 });

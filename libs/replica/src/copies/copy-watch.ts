@@ -2,21 +2,15 @@ import type { Clock } from '../ports/clock.js';
 import type { CopyDatabase, CopySession, Origin, Sighting, StoreFacts } from '../ports/copy-database.js';
 import { LogStoreError } from '../ports/log-store.js';
 import type { RosterView } from '../ports/roster.js';
+import type { RenewStore } from '../ports/store-origin.js';
 import type { StoreWitness } from '../ports/store-witness.js';
 import { together } from '../together.js';
 import { hasChanged, isACopy, mayBeACopy } from './copy-errors.js';
 import { RollCall, type RollCallResult } from './roll-call.js';
-import {
-  changeOf,
-  declareCopy,
-  declaredRevision,
-  lineageOf,
-  newStoreId,
-  signOfEarlierCopy,
-  signOfLoss,
-} from './signs.js';
+import { CHANGES, recordOrigin, settleOrigin } from './settle-origin.js';
+import { changeOf, declareCopy, lineageOf, newStoreId, signOfEarlierCopy, signOfLoss } from './signs.js';
 import { StoreMemory, type ConfirmedWrites } from './store-memory.js';
-import { judgeStore, type Change, type Evidence, type Verdict } from './verdict.js';
+import { judgeStore, type Change, type Evidence } from './verdict.js';
 
 export type CopyWatchOptions = {
   readonly database: CopyDatabase;
@@ -28,19 +22,9 @@ export type CopyWatchOptions = {
   readonly maxRollCallMs?: number;
 };
 
-export type FoundCopy = {
-  readonly reason: string;
-  readonly verdict: Verdict;
-  /** Nothing tells the store from the original after a restart of its server. */
-  readonly mayBeRestart: boolean;
-  readonly databaseNowMs: number;
-  readonly declaredRevision: number | null;
-};
-
 /** The steps of `prepare` that need the store's contents. */
 export type StoreRepairs = {
-  /** Raises the store's revision. Returns that and its last log index. */
-  renew(copy: FoundCopy): Promise<{ readonly revision: number; readonly lastIndex: number }>;
+  readonly renew: RenewStore;
   /** By this machine's clock; infinite if the log does not tell. */
   msSinceLastWrite(): Promise<number>;
   /** Called as soon as the leases are known to continue, which is before `renew`. */
@@ -58,15 +42,6 @@ type Inspection = {
 const ROLL_CALL_POLL_MS = 20;
 /** How long the node waits for the heartbeat of its own process to reach the database that it has reached. */
 const OWN_REPORT_MS = 5_000;
-
-const ORIGIN_FIELDS = ['storeId', 'tables', 'server', 'place', 'firstRevision'] as const;
-
-const CHANGES: Readonly<Record<Change, string>> = {
-  none: 'it has not changed',
-  run: 'its server was restarted, or started on a copy of its files',
-  server: 'its server was promoted, recovered or replaced',
-  tables: 'its tables were restored or cloned',
-};
 
 const WITNESSES: Readonly<Record<Evidence['witnesses'], string>> = {
   all: 'all processes find nothing missing',
@@ -149,21 +124,9 @@ export class CopyWatch {
       }
       const { facts, here, verdict, reason, predecessor, mayBeRestart } = await this.judge(session, owner, first);
       if (!verdict.endsLeases) await repairs.keepsLeases?.(facts);
-      if (!verdict.raisesTokens) return this.approve(session, facts, here);
-      const idMeanwhile = verdict.endsLeases ? await declareCopy(session, facts) : facts.storeId;
-      await session.skipUsedGenerations();
-      const { revision, lastIndex } = await repairs.renew({
-        reason,
-        verdict,
-        mayBeRestart,
-        databaseNowMs: facts.nowMs,
-        declaredRevision: declaredRevision(facts),
-      });
-      if (facts.isMarkedLost) await session.eraseLoss();
-      const renewed = verdict.endsLeases
-        ? { ...here, storeId: newStoreId(predecessor, this.options.uuid()), firstRevision: revision }
-        : here;
-      await this.approve(session, { ...facts, storeId: idMeanwhile, lastIndex }, renewed);
+      const judged = { facts, here, verdict, reason, mayBeRestart };
+      const nextStoreId = (): string => newStoreId(predecessor, this.options.uuid());
+      this.approved = await settleOrigin(session, judged, { renew: (copy) => repairs.renew(copy), nextStoreId });
     });
   }
 
@@ -183,7 +146,7 @@ export class CopyWatch {
     const { facts, here, verdict, reason, mayBeRestart } = await this.judge(session, owner, first);
     if (verdict.raisesTokens) throw mayBeRestart ? mayBeACopy(reason) : isACopy(reason);
     if (first.change !== 'none') {
-      await this.approve(session, facts, here);
+      this.approved = await recordOrigin(session, facts, here);
       const event = first.change === 'run' ? 'restarted' : 'failed over';
       this.options.logger.warn(`the database has ${event}, and has all that any process knows of`, {
         server: here.server,
@@ -220,14 +183,6 @@ export class CopyWatch {
   private async hasFingerprints(session: CopySession): Promise<boolean> {
     const { facts, lack } = await this.memory.compare(session);
     return lack === null && originOf(facts).server === (await session.readServer()).text;
-  }
-
-  private async approve(session: CopySession, facts: StoreFacts, origin: Origin): Promise<void> {
-    const isRecorded =
-      facts.storeId === origin.storeId && ORIGIN_FIELDS.every((field) => facts.origin?.[field] === origin[field]);
-    if (!isRecorded && !(await session.writeOrigin(facts, origin)))
-      throw new LogStoreError('fenced', 'the store changed while this process was checking whether it is a copy');
-    this.approved = origin;
   }
 
   /** @throws LogStoreError fenced, unless `owner` has the claim */

@@ -24,7 +24,7 @@ export type StoreFacts = {
   /** The database server's clock. */
   readonly nowMs: number;
   readonly serverAgeMs: number;
-  /** Null until the store is first used with standbys. */
+  /** Null until the store is first used as a cluster's only member. */
   readonly origin: Origin | null;
 };
 

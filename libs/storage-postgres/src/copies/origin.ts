@@ -34,7 +34,7 @@ const writeOriginWith = (hasPlace: boolean): string => `
   INSERT INTO ${ORIGIN_TABLE} SELECT id, $4::text, $5::text, $6::text, $7::bigint${hasPlace ? ', $8' : ''} FROM owned
   ON CONFLICT (id) DO UPDATE SET store_id = $4, tables = $5, server = $6, first_revision = $7${hasPlace ? ', place = $8' : ''}`;
 
-/** Not a migration, so that the store of a node without standbys stays as it is. */
+/** Not a migration, because only the store of a cluster's only member needs it. */
 export async function createOriginTable(client: ClientBase): Promise<void> {
   if ((await client.query('SELECT WHERE to_regclass($1) IS NULL', [ORIGIN_TABLE])).rowCount === 0) return;
   await client.query(`

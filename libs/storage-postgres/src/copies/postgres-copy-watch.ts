@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { CopyWatch, type CopyWatchOptions, type OwnerSession } from '@latchkey/replica';
+import { CopyWatch, settleAlone, type CopyWatchOptions, type OwnerSession, type StoreOrigin } from '@latchkey/replica';
 import { shownAddress } from '../connection/link/database-address.js';
 import { LockWatch } from '../connection/lock-watch.js';
 import { storeFailure } from '../connection/postgres-failure.js';
@@ -11,8 +11,10 @@ import { endReserve, passOn, takeReserved } from '../connection/takeover-connect
 import { eraseLoss } from '../identity/identity-writer.js';
 import { CHECKPOINT_TABLE, GENERATION_SEQUENCE, PAGE_TABLE, ROW_TABLE } from '../schema-names.js';
 import { copySession } from './copy-session.js';
+import { createOriginTable } from './origin.js';
 
-type Options = Omit<CopyWatchOptions, 'database' | 'uuid'> & { readonly url: string; readonly nodeId: string };
+type Address = { readonly url: string; readonly nodeId: string };
+type Options = Omit<CopyWatchOptions, 'database' | 'uuid'> & Address;
 
 /** A restore may leave the sequence behind the rows, and a snapshot needs a generation that no row has. */
 const SKIP_USED_GENERATIONS = `
@@ -27,10 +29,19 @@ export class PostgresCopyWatch extends CopyWatch {
   }
 }
 
+/** The origin of a store that `owner` has claimed, without standbys. */
+export const postgresOrigin = (address: Address, owner: string): StoreOrigin => ({
+  settle: (check) =>
+    asOwner(address, owner, async (session, { client }) => {
+      await createOriginTable(client);
+      await settleAlone(session, check, { owner, uuid: randomUUID });
+    }),
+});
+
 async function asOwner<Result>(
-  options: Options,
+  options: Address,
   owner: string,
-  work: (session: OwnerSession) => Promise<Result>,
+  work: (session: OwnerSession, connection: StoreConnection) => Promise<Result>,
 ): Promise<Result> {
   const { url, nodeId } = options;
   const sessionOn = ({ client, runner }: StoreConnection): OwnerSession => ({
@@ -42,7 +53,7 @@ async function asOwner<Result>(
   try {
     const connection = (await takeReserved(url, 'step')) ?? (await openWithSpares(url, sessionName(nodeId, 'claim')));
     const watch = new LockWatch(options, { owner: () => owner, delaysReload: () => false });
-    const working = watch.during(connection, () => work(sessionOn(connection)));
+    const working = watch.during(connection, () => work(sessionOn(connection), connection));
     void working.then(
       () => passOn(connection),
       () => Promise.all([connection.end(), endReserve(url)]),

@@ -53,6 +53,7 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
       'Also accepted during a [rotation](../operate/rotate-peer-secret.md)',
       'previousSecretFile',
     ],
+    LATCHKEY_AUTH: ['`off` lets a node without authentication listen beyond loopback'],
     LATCHKEY_BOOTSTRAP_TOKEN: [
       '[Turns authentication on](permissions.md#bootstrap-and-recovery) with this admin token',
       'bootstrapTokenFile',

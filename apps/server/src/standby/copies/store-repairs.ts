@@ -14,10 +14,13 @@ export type RepairParts = {
 
 /** Carries out what `CopyWatch` decides. */
 export function storeRepairs(parts: RepairParts): StoreRepairs {
-  return { renew: (copy) => renew(parts, copy), msSinceLastWrite: () => msSinceLastWrite(parts) };
+  return {
+    renew: (copy) => withStores(parts, (stores) => renewCopy(stores, parts, copy)),
+    msSinceLastWrite: () => msSinceLastWrite(parts),
+  };
 }
 
-async function renew(parts: RepairParts, copy: FoundCopy): Promise<Renewed> {
+export async function renewCopy(stores: Stores, parts: Omit<RepairParts, 'openStores'>, copy: FoundCopy): Promise<Renewed> {
   const { settings, logger, clock } = parts;
   const { reason, verdict, mayBeRestart } = copy;
   const bounds = { ...copy, processNowMs: clock.wallTimeMs() };
@@ -26,7 +29,7 @@ async function renew(parts: RepairParts, copy: FoundCopy): Promise<Renewed> {
   const revisionAbove = (issued: number): number =>
     mayBeRestart ? revisionAfterRestart({ ...bounds, issued }, warn) : firstRevision({ ...bounds, issued });
   const renewal = { nodeId: settings.nodeId, verdict, revisionAbove, clock };
-  const renewed = await withStores(parts, (stores) => renewStore(stores, renewal));
+  const renewed = await renewStore(stores, renewal);
   const finding = mayBeRestart ? 'the database may be a copy' : 'the database is a copy';
   logger.warn(`${finding}: ${outcomeOf(verdict)}`, { reason, revision: renewed.revision });
   return renewed;

@@ -15,7 +15,6 @@ const PASSED_ON = new Set([
 ]);
 export const SSL_MODES = ['disable', 'allow', 'prefer', 'no-verify', 'require', 'verify-ca', 'verify-full'];
 const TLS_FILES = { sslrootcert: 'ca', sslcert: 'cert', sslkey: 'key' } as const;
-const LOCAL_HOST = /^(\/|(localhost|127\.[\d.]+|::1)$)/i;
 
 /** The parameters that a node acts on. */
 export const USED_PARAMETERS: ReadonlySet<string> = new Set([
@@ -48,13 +47,7 @@ export function isTlsOptional(parameters: ConnectionParameters): boolean {
   return ['allow', 'prefer'].includes(sslMode(parameters));
 }
 
-/** Whether the node would cross a network without TLS only because nothing names a mode. libpq would try TLS. */
-export function isUnencryptedByDefault(parameters: ConnectionParameters): boolean {
-  const { hostaddr, host = hostaddr ?? (process.env['PGHOST'] || 'localhost') } = parameters;
-  return namedSslMode(parameters) === undefined && !LOCAL_HOST.test(host);
-}
-
-/** Adds the files of PGSSLROOTCERT, PGSSLCERT and PGSSLKEY. Unlike a file in the address, they do not turn TLS on. */
+/** Adds the files of PGSSLROOTCERT, PGSSLCERT and PGSSLKEY. Unlike a file in the address, they do not make TLS mandatory. */
 export function tlsFilesFromVariables(parameters: ConnectionParameters): {
   readonly variables: readonly string[];
   readonly withFiles: ConnectionParameters;
@@ -65,16 +58,14 @@ export function tlsFilesFromVariables(parameters: ConnectionParameters): {
   return { variables: names.map(variableOf), withFiles: { ...parameters, ...files, sslmode: sslMode(parameters) } };
 }
 
-const sslMode = (parameters: ConnectionParameters): string => namedSslMode(parameters) ?? 'disable';
-
-function namedSslMode(parameters: ConnectionParameters): string | undefined {
+function sslMode(parameters: ConnectionParameters): string {
   const { sslmode, ssl, sslnegotiation } = parameters;
   if (sslmode !== undefined) return sslmode;
   if (Object.keys(TLS_FILES).some((name) => name in parameters)) return 'verify-full';
   if (ssl === 'no-verify') return ssl;
   if (ssl !== undefined) return ssl === '0' || ssl === 'false' ? 'disable' : 'verify-full';
   if (sslnegotiation === 'direct') return 'verify-full';
-  return SSL_MODES.find((mode) => mode === process.env['PGSSLMODE']);
+  return SSL_MODES.find((mode) => mode === process.env['PGSSLMODE']) ?? 'prefer';
 }
 
 /** Unlike in libpq, `require` verifies the certificate: node-postgres does, and existing deployments may rely on it. */

@@ -34,7 +34,7 @@ describe('what a node ignores in an address', () => {
       [/statement_timeout/, /statement_timeout/],
     ],
     [`${URL}&password=a+b#c`, {}, [/"\+"/, /"#"/]],
-    ['host=db channel_binding=yes', {}, [/^channel_binding .*use require/, /not encrypted/]],
+    ['host=db channel_binding=yes', {}, [/^channel_binding .*use require/]],
     [URL, { PGCHANNELBINDING: 'required', PGSSLMODE: 'required' }, [/^PGCHANNELBINDING /, /^PGSSLMODE /]],
     [`${URL}&channel_binding=prefer&target_session_attrs=read-write`, { PGCHANNELBINDING: 'required' }, []],
     ['postgres://lk:a#b+c@127.0.0.1/app', {}, []],

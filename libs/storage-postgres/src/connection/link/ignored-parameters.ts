@@ -1,5 +1,5 @@
 import { parseConnectionString, queryOf, type ConnectionParameters } from './connection-string.js';
-import { isUnencryptedByDefault, SSL_MODES, USED_PARAMETERS } from './client-config.js';
+import { SSL_MODES, USED_PARAMETERS } from './client-config.js';
 
 type Variables = Readonly<Partial<Record<string, string>>>;
 
@@ -96,10 +96,6 @@ function otherReadings(url: string, parameters: ConnectionParameters): string[] 
     ],
     [query.includes('+'), 'a "+" in the parameters of the database URL is read as a space; write %20 or %2B'],
     [hasFragment, ignored('what follows "#" in the database URL', 'write "#" as %23')],
-    [
-      isUnencryptedByDefault(parameters),
-      'the database URL has no sslmode, so the connection is not encrypted; add sslmode=verify-full, or sslmode=disable',
-    ],
   ];
   return findings.filter(([applies]) => applies).map(([, message]) => message);
 }

@@ -1,6 +1,7 @@
 import { SCHEMA } from '../../schema-names.js';
 
 const NO_TLS = /The server does not support SSL connections/;
+const TLS_NOT_ADMITTED = /^28000 .*pg_hba\.conf.*SSL (encryption|on)/;
 
 const TLS_FAILURE = /^(\w*(CERT|SSL|TLS|UNABLE_TO)\w*|28000|08P01) |^ cannot read ssl/;
 /** What a server or a pooler responds to a login whose settings it does not accept. */
@@ -54,6 +55,7 @@ export function isSetupMistake(error: unknown): boolean {
   return code.startsWith('28') || (code !== 'ENOENT' && setupAdvice(error) !== null);
 }
 
+/** Whether the server has no TLS, or pg_hba.conf admits this client only without it. */
 export function isTlsUnsupported(error: unknown): boolean {
-  return error instanceof Error && NO_TLS.test(error.message);
+  return error instanceof Error && (NO_TLS.test(error.message) || TLS_NOT_ADMITTED.test(textOf(error)));
 }

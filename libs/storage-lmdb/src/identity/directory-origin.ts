@@ -1,0 +1,55 @@
+import { randomUUID } from 'node:crypto';
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { judgeStore, LogStoreError, type OriginCheck, type StoreOrigin } from '@latchkey/replica';
+import type { RecordFile } from '../file/record-file.js';
+import { jsonRecord } from '../file/records.js';
+import { messageOf } from '../file/store-errors.js';
+import type { StoreDirectory } from '../store-directory.js';
+
+const ORIGIN_KEY = Buffer.from('@origin');
+const MARK_PREFIX = 'origin-';
+/** As for a database on a copy of its files: the tokens jump, and all else stays. */
+const VERDICT = judgeStore({ isLossKnown: false, change: 'run', witnesses: 'none' });
+
+/** An empty file and its change time, which no tool can copy. Inode numbers would survive a copy onto the same files. */
+type Mark = { readonly name: string; readonly changedAtNs: string };
+
+/** Each process leaves a new mark in the directory, and records it in the log's file. */
+export const directoryOrigin = (directory: StoreDirectory): StoreOrigin => ({
+  async settle({ isReload, lastWriteAtMs, renew }: OriginCheck): Promise<void> {
+    if (isReload) return;
+    const { log } = directory.owned();
+    if (isCopy(log, lastWriteAtMs)) {
+      const reason = 'its files were copied, restored or given another owner';
+      await renew({ reason, verdict: VERDICT, mayBeRestart: true, databaseNowMs: Date.now(), declaredRevision: null });
+    }
+    await renewMark(log);
+  },
+});
+
+function isCopy(log: RecordFile, lastWriteAtMs: number | null): boolean {
+  // The checksum shows that renewMark wrote it.
+  const mark = log.getJson(ORIGIN_KEY) as Mark | null;
+  if (mark !== null) return changeTimeOf(join(dirname(log.path), mark.name)) !== mark.changedAtNs;
+  // Latchkey 1.0 left no mark, but an original is older than its last write.
+  return lastWriteAtMs !== null && Math.floor(statSync(log.path).birthtimeMs) > lastWriteAtMs;
+}
+
+/** The old mark goes last, so that a crash at any step leaves the recorded one in place. */
+async function renewMark(log: RecordFile): Promise<void> {
+  const folder = dirname(log.path);
+  const name = MARK_PREFIX + randomUUID();
+  try {
+    writeFileSync(join(folder, name), '', { mode: 0o600, flush: true });
+  } catch (error) {
+    throw new LogStoreError('unavailable', `cannot write to ${folder}: ${messageOf(error)}`, { cause: error });
+  }
+  const mark = { name, changedAtNs: changeTimeOf(join(folder, name)) };
+  await log.exclusive(() => log.commit([jsonRecord(ORIGIN_KEY, mark)]));
+  for (const old of readdirSync(folder))
+    if (old.startsWith(MARK_PREFIX) && old !== name) rmSync(join(folder, old), { force: true });
+}
+
+const changeTimeOf = (path: string): string | undefined =>
+  statSync(path, { bigint: true, throwIfNoEntry: false })?.ctimeNs.toString();
