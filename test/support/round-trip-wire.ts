@@ -26,7 +26,9 @@ export class RoundTripWire implements AsyncDisposable {
   }
 
   get url(): string {
-    return Object.assign(new URL(this.target), { port: (this.server.address() as AddressInfo).port }).href;
+    // Asking a server for the TLS that it lacks would add round trips.
+    const { port } = this.server.address() as AddressInfo;
+    return Object.assign(new URL(this.target), { port, search: 'sslmode=disable' }).href;
   }
 
   /**

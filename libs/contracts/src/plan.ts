@@ -34,15 +34,12 @@ export type ConfigWarning = {
  * - `SPELLING`: a strict import has a `FILE` warning about a value that does not change.
  * - `SECRET_KEPT`: a new key is encrypted because it is named like a secret, or a secret that the write covers stays as it is.
  * - `PLAIN_COPY`: a setting, or a past version of it, has a plain value that is named like a secret.
- * - `NOT_RESTORED`: the rollback of a key leaves changed keys below it, such as an object's secret field.
- * - `NOTHING_TO_RESTORE`: the name in a rollback has no setting, and had none at that revision.
  * - `EDIT_BREAKS_SCHEMA`: a sync keeps a hand edit that the file's schema refuses.
  * - `SCHEMA_NOT_STORED`: a sync checked a file against a schema that the cluster does not enforce.
  * - `SHARED`: another source's file has a key that a sync adopts or drops.
- * - `OTHER_AUTHOR`: a sync without a source deletes what another author synced.
  * - `OTHER_SOURCE`: another source's key overrides a file's value, or is not taken over.
  * - `OLD_NAMESPACE`: a new folder's file has no readers, and services read its keys from another namespace.
- * - `PART_OF_COMMIT`: an undo or rollback leaves what the same commit changed in other namespaces.
+ * - `PART_OF_COMMIT`: an undo of all has nothing left to do, or another sync may have been of the same commit.
  * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
  * - `HIDES_EDIT`: an undo hides a hand edit or a secret of another layer.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.

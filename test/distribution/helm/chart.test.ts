@@ -21,7 +21,10 @@ it.each([{}, { ...PLAIN, storage: { type: 'embedded' } }])('passes helm lint wit
 it('generates no keys under helm template, and opens the port only if told to', async () => {
   const release = await render(PLAIN);
   expect(release.map(({ metadata }) => metadata.name)).not.toContain('latchkey-secrets');
-  expect([environmentOf(release)['LATCHKEY_AUTH'], environmentOf(defaults)['LATCHKEY_AUTH']]).toEqual(['off', undefined]);
+  expect([environmentOf(release)['LATCHKEY_AUTH'], environmentOf(defaults)['LATCHKEY_AUTH']]).toEqual([
+    'off',
+    undefined,
+  ]);
 });
 
 it('deploys the version of the package', () => {

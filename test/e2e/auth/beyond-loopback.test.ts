@@ -10,7 +10,10 @@ const TOKEN = 'a'.repeat(32);
 /** Has the settings of a node on all addresses, but listens on loopback. */
 async function start(variables: Readonly<Record<string, string>>) {
   const base = { LATCHKEY_STORAGE: 'memory', LATCHKEY_CLIENT_PORT: '0', LATCHKEY_LOG_LEVEL: 'silent' };
-  const settings = { ...readSettings({ ...base, LATCHKEY_CLIENT_HOST: '0.0.0.0', ...variables }), clientHost: '127.0.0.1' };
+  const settings = {
+    ...readSettings({ ...base, LATCHKEY_CLIENT_HOST: '0.0.0.0', ...variables }),
+    clientHost: '127.0.0.1',
+  };
   const failures: string[] = [];
   const node = await startNode(settings, createLoggers({ nodeId: 'n1', levels: settings.logLevels }), {
     onFailed: (error) => failures.push(String(error)),

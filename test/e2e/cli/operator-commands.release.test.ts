@@ -119,9 +119,10 @@ describe('config undo', () => {
     expect(await valuesOf('undo')).toEqual({ changed: 1, removed: 1, other: 1, password: 'old-text' });
     expect((await config.history('changed')).at(-1)?.comment).toBe(`undo of revision ${revision}`);
     expect(await latchkey('config undo undo/folder/')).toMatchObject(failure(4, 'not a prefix'));
-    await latchkey('config undo undo');
+    const lastChange = async () => `--revision ${(await config.get('changed'))?.revision}`;
+    await latchkey(`config undo undo ${await lastChange()}`);
     expect(await valuesOf('undo')).toEqual(after);
-    await latchkey('config undo undo/changed');
+    await latchkey(`config undo undo/changed ${await lastChange()}`);
     expect(await valuesOf('undo')).toEqual({ ...after, changed: 1 });
   });
 

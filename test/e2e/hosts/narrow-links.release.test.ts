@@ -79,7 +79,7 @@ async function startOnOnePostgres(site: Site): Promise<void> {
     LATCHKEY_DATABASE_URL: await site.startPostgres('db'),
     LATCHKEY_STANDBY: 'true',
     LATCHKEY_CLIENT_HOST: '0.0.0.0',
-LATCHKEY_AUTH: 'off',
+    LATCHKEY_AUTH: 'off',
   });
   await site.ready('n1', 'http://n1.test:7301');
 }

@@ -55,7 +55,7 @@ describe('two processes and one Postgres on separate hosts, behind a proxy that 
       LATCHKEY_DATABASE_URL: await site.startPostgres('db'),
       LATCHKEY_STANDBY: 'true',
       LATCHKEY_CLIENT_HOST: '0.0.0.0',
-LATCHKEY_AUTH: 'off',
+      LATCHKEY_AUTH: 'off',
     };
     site.variables = {
       LATCHKEY_ENDPOINTS: 'https://proxy.test',

@@ -1,4 +1,4 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createLoggers } from '../../../apps/server/src/logging/part-logger.js';
@@ -36,25 +36,32 @@ async function serve(variables: Variables): Promise<number> {
 }
 
 describe('the only node of a cluster', () => {
-  it.each([1, 2])('repeats no token on copies of its directory, and makes no jump at a restart (seed %i)', async (seed) => {
-    const [root, below] = [scratchDirectory(), chances(seed)];
-    const data = join(root, 'data');
-    const variables = { LATCHKEY_STORAGE: 'embedded', LATCHKEY_DATA_DIR: data };
-    const saved: string[] = [];
-    let last = await serve(variables);
-    const moves = ['save', ...MOVES.toSorted(() => below(3) - 1), 'restart', 'overwrite'];
-    for (const move of moves) {
-      const isCopy = move === 'replace' || move === 'overwrite';
-      if (move === 'save') cpSync(data, join(root, String(saved.push(String(saved.length + 1)))), { recursive: true });
-      if (move === 'replace') rmSync(data, { recursive: true });
-      if (isCopy)
-        cpSync(join(root, saved[below(saved.length)] ?? ''), data, { recursive: true, preserveTimestamps: true });
-      const token = await serve(variables);
-      expect(token, moves.join()).toBeGreaterThan(last);
-      expect(token - last > SMALL_STEP, moves.join()).toBe(isCopy);
-      last = token;
-    }
-  });
+  it.each([1, 2])(
+    'repeats no token on copies of its directory, and makes no jump at a restart (seed %i)',
+    async (seed) => {
+      const [root, below] = [scratchDirectory(), chances(seed)];
+      const data = join(root, 'data');
+      const variables = { LATCHKEY_STORAGE: 'embedded', LATCHKEY_DATA_DIR: data };
+      const saved: string[] = [];
+      let last = await serve(variables);
+      const moves = ['save', ...MOVES.toSorted(() => below(3) - 1), 'restart', 'overwrite'];
+      for (const move of moves) {
+        const isCopy = move === 'replace' || move === 'overwrite';
+        if (move === 'save')
+          cpSync(data, join(root, String(saved.push(String(saved.length + 1)))), { recursive: true });
+        if (move === 'replace') rmSync(data, { recursive: true });
+        // As `rsync --inplace --delete` does. Newer segments beside an older head are refused as damage.
+        if (move === 'overwrite')
+          for (const name of readdirSync(data)) if (name.endsWith('.segment')) rmSync(join(data, name));
+        if (isCopy)
+          cpSync(join(root, saved[below(saved.length)] ?? ''), data, { recursive: true, preserveTimestamps: true });
+        const token = await serve(variables);
+        expect(token, moves.join()).toBeGreaterThan(last);
+        expect(token - last > SMALL_STEP, moves.join()).toBe(isCopy);
+        last = token;
+      }
+    },
+  );
 
   it('repeats no token on a restored dump, with or without its origin', { tags: ['postgres'] }, async () => {
     await using server = await PostgresServer.start();

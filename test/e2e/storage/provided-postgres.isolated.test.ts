@@ -180,7 +180,7 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
 
   it('names the cause and the fix of each failure', async () => {
     await expect(expectToWork(urlWith('?sslmode=require'))).rejects.toThrow(/not trusted.*sslrootcert=.*no-verify/);
-    await expect(expectToWork(urlWith(''))).rejects.toThrow('sslmode=require');
+    await expect(expectToWork(urlWith('?sslmode=disable'))).rejects.toThrow('sslmode=require');
     await expect(expectToWork(urlWith(`?sslmode=verify-full&sslrootcert=${certificate}`))).rejects.toThrow('verify-ca');
     await expect(expectToWork(urlWith(`?sslrootcert=${folder}/none`))).rejects.toThrow('cannot read sslrootcert');
   });

@@ -22,19 +22,21 @@ describe('taking back a commit of two files', () => {
     await using stage = newStage();
     const { service, revision } = await committed(stage);
     await exitsWith(0, stage.sync({ 'base.yaml': 'host: last', 'orders.yaml': 'user: last' }, { source: 'shop' }));
-    const text = await exitsWith(0, stage.command(`rollback base --to ${revision - 1}`, LAYERS));
-    const [, advice = ''] = /also changed orders.*latchkey config (.*)/.exec(text) ?? [];
+    const text = await exitsWith(5, stage.command(`rollback base --to ${revision - 1}`, LAYERS));
+    await exitsWith(0, stage.command(`rollback base --to ${revision - 1} --partial`, LAYERS));
+    const [, advice = ''] = /also changed orders.*latchkey config ([^.]*)/.exec(text) ?? [];
     await exitsWith(0, stage.command(`${advice.replace('<namespace>', 'orders')} --wait`, LAYERS));
     expect(service.value).toEqual(OLD);
   });
 
   it.each(['undo base --strict', 'undo base/host', 'rollback base --to %', 'rollback base/host --to %'])(
-    '%s names the rest, and its advice finishes the job',
+    '%s is refused, and its advice does the whole job',
     async (line) => {
       await using stage = newStage();
       const { service, revision } = await committed(stage);
-      const text = await exitsWith(0, stage.command(line.replace('%', `${revision - 1}`), LAYERS));
-      const [, advice] = /also changed orders.*latchkey config (.*)/.exec(text) ?? [];
+      const text = await exitsWith(5, stage.command(line.replace('%', `${revision - 1}`), LAYERS));
+      expect(await stage.config('base').get('host')).toMatchObject({ revision });
+      const [, advice] = /also changed orders.*latchkey config ([^.]*)/.exec(text) ?? [];
       expect(advice, text).toBe(`undo base --revision ${revision} --all`);
       await exitsWith(0, stage.command(`${advice} --wait`, LAYERS));
       expect(service.value).toEqual(OLD);
@@ -56,7 +58,7 @@ describe('taking back a commit of two files', () => {
   it('--all writes nothing without a permission, over a later edit, or after a purge', async () => {
     await using stage = newStage();
     const { revision } = await committed(stage);
-    expect(await exitsWith(0, stage.command('undo base --dry-run', ['base']))).toContain(
+    expect(await exitsWith(5, stage.command('undo base --dry-run', ['base']))).toContain(
       'changed settings that this token may not read',
     );
     await exitsWith(9, stage.command('undo base --all', ['base']));

@@ -18,11 +18,16 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])('goes by the values, and not by who wrote them
   await sync(1, 1);
   await sync(2, 2);
   const orders = stage.config('orders');
+  const undoOrders = async () =>
+    run(
+      stage,
+      `undo orders --partial --revision ${(await orders.history('user')).findLast((each, at, all) => each.value !== all[at - 1]?.value)?.revision}`,
+    );
   for (let count = 0; count < 5; count += 1) {
     const value = random.pick([1, 2, 3]);
-    await random.pick([() => orders.set('user', value), () => run(stage, 'undo orders'), () => sync(2, value)])();
+    await random.pick([() => orders.set('user', value), undoOrders, () => sync(2, value)])();
     const user = (await orders.get('user'))?.value;
-    expect((await run(stage, 'undo base --dry-run')).includes('also changed orders')).toBe(user !== 1);
+    await run(stage, 'undo base --dry-run', user === 1 ? 0 : 5);
     await run(stage, 'undo base --all --dry-run', user === 3 ? 5 : 0);
   }
   const isEdited = (await orders.get('user'))?.value === 3;

@@ -31,7 +31,7 @@ describe.concurrent.each([
   it.each(['base', 'orders'])('goes back in one change from %s, and stays back on a rerun', async (namespace) => {
     await using stage = newStage();
     const { service, run } = await committed(stage, flags);
-    const offer = await run(`undo ${namespace} --dry-run`);
+    const offer = await run(`undo ${namespace} --dry-run`, 5);
     expect(offer).toMatch(namespace === 'base' ? /also changed .*orders/ : /also changed .*base/);
     const { length } = service.applied;
     expect(offer + (await run(`undo ${namespace} --all --wait`))).not.toContain('mail');
@@ -39,21 +39,18 @@ describe.concurrent.each([
     expect(service.applied.slice(length)).toEqual([OLD]);
   });
 
-  it.each(['base', 'base/host', 'orders', 'base base', 'base orders'])(
-    'is finished after undo of %s',
-    async (paths) => {
-      await using stage = newStage();
-      const { service, run } = await committed(stage, flags);
-      for (const path of paths.split(' ')) await run(`undo ${path} --wait`);
-      await run('undo base --all --wait');
-      expect(service.value).toEqual(OLD);
-    },
-  );
+  it.each(['base', 'base/host', 'orders', 'base orders'])('is finished after undo of %s', async (paths) => {
+    await using stage = newStage();
+    const { service, run } = await committed(stage, flags);
+    for (const path of paths.split(' ')) await run(`undo ${path} --partial --wait`);
+    await run('undo base --all --wait');
+    expect(service.value).toEqual(OLD);
+  });
 
   it.each(['undo base -m incident', 'rollback base --to %'])('asks which change is meant after %s', async (line) => {
     await using stage = newStage();
     const { service, run, revision } = await committed(stage, flags);
-    await run(line.replace('%', `${revision - 1}`));
+    await run(line.replace('%', `${revision - 1}`) + ' --partial');
     const [advice] = /--revision \d+/.exec(await run('undo base --all', 5)) ?? [];
     await run(`undo base --all --wait ${advice}`);
     expect(service.value).toEqual(OLD);
@@ -117,15 +114,6 @@ it('names the steps of a sync that stopped before the undone one', async () => {
   expect(await undo()).not.toContain('base');
 });
 
-it('says that it cannot tell the other steps of a sync without a record, and guesses none', async () => {
-  await using stage = newStage();
-  await exitsWith(0, stage.sync({ 'base.yaml': 'a: 1', 'orders.yaml': 'b: 1' }));
-  await stage.syncFile('base', 'a: 2', { rollout: { stages: ['100%'], ifRunning: true } });
-  const text = await exitsWith(0, stage.command('undo base --all', LAYERS));
-  expect(text).toContain('no record of the other steps');
-  expect(text).not.toContain('orders');
-});
-
 it.each(['undo orders', 'set orders/gone 7'])('reports a deleted key that is back after %s', async (line) => {
   await using stage = newStage();
   const [files, flags] = [{ 'orders.yaml': 'a: 1' }, ['--exit-code', '--undone-deletions']];
@@ -140,22 +128,19 @@ it.each(['undo orders', 'set orders/gone 7'])('reports a deleted key that is bac
   await exitsWith(0, stage.plan(files, { flags }));
 });
 
-it('undoes all of a sync only once its roll-out has ended, and names the other half meanwhile', async () => {
+it('undoes all of a sync only once its roll-out has ended', async () => {
   await using stage = newStage();
   const run = (line: string, code = 0): Promise<string> => exitsWith(code, stage.command(line, LAYERS));
   for (const value of [0, 1])
     await exitsWith(0, stage.sync({ 'base.yaml': `a: ${value}`, 'orders.yaml': `b: ${value}` }));
   const service = await stage.serve('shop', ['base', 'orders']);
   await stage.syncFile('base', 'a: 2', { step: { run: 'slow', index: 0, next: `${stage.prefix}orders` } });
-  expect(await run('undo base --all --dry-run')).toContain('this sync has not written orders');
   const { rollout } = await stage.syncFile('orders', 'b: 2', {
     step: { run: 'slow', index: 1 },
     rollout: { stages: ['100%'], bakeMs: 600_000 },
   });
   for (const namespace of ['base', 'orders'])
     expect(await run(`undo ${namespace} --all`, 5)).toContain('latchkey rollout abort orders');
-  expect(await run('undo base --dry-run')).toContain('this sync has not written orders');
-  expect(await run('undo orders --dry-run')).toContain('a later sync has written base');
   await rollout?.abort();
   await run('undo base --all --wait');
   await expect.poll(() => service.value).toEqual({ a: 1, b: 1 });

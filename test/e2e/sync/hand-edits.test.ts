@@ -1,5 +1,5 @@
 // What a sync does with values that it did not write.
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { useTeams } from './team.js';
@@ -147,8 +147,13 @@ it('counts a key that overrides a file from a later layer as drift', async () =>
 it('empties no namespace for an empty folder, a vanished file or an empty one', async () => {
   const team = await teamOf('empty');
   expect(await team.sync()).toMatchObject({ code: 2, text: expect.stringContaining('has no file of settings') });
-  team.commit({ 'base.yaml': 'a: 1', 'app.yaml': 'b: 1', 'app.ymal': 'c: 1' });
-  expect((await team.sync()).text).toContain('not read: app.ymal');
+  team.commit({ 'base.yaml': 'a: 1', 'app.yaml': 'b: 1', 'app.yaml.bak': 'c: 1', 'deploy.sh': '' });
+  for (const name of ['billing.ymal', 'billing.jsn', 'billing.yaml.txt', 'billing,yaml', 'billing.ini']) {
+    writeFileSync(join(team.folder, name), 'c: 1');
+    expect(await team.sync()).toMatchObject({ code: 2, text: expect.stringContaining(`${name} would not be read`) });
+    rmSync(join(team.folder, name));
+  }
+  expect(await team.sync()).toMatchObject({ code: 0, text: expect.stringContaining('not read: ') });
   rmSync(join(team.folder, `${team.base}.yaml`));
   team.commit({ 'app.yaml': '# nothing' });
   expect(await team.sync()).toMatchObject({ code: 10, text: expect.stringContaining('--allow-empty') });

@@ -63,24 +63,24 @@ it.each([
   expect(await team.stored()).toEqual({ on: false, theirs: 2 });
 });
 
-it('names the other author of the unnamed source whose key it deletes, but not in the plan of a pull request', async () => {
+it('deletes what another author synced only with --take-over, which the plan of a pull request does not need', async () => {
   const { team, syncAs } = await repositories('authors');
   await syncAs('', 'a: 1\nb: 1');
   team.commit({ 'app.yaml': 'a: 1' });
   expect((await team.plan()).text).not.toContain('warning');
   expect(await team.byHand('sync', team.folder)).toMatchObject({
-    code: 0,
-    text: expect.stringContaining('warning: app.yaml: b: this deletes what deploy-authors synced'),
+    code: 2,
+    text: expect.stringContaining('would delete b, which deploy-authors synced'),
   });
+  expect(await team.stored()).toEqual({ a: 1, b: 1 });
+  expect(await team.byHand('sync', team.folder, '--take-over')).toMatchObject({ code: 0 });
+  expect(await team.stored()).toEqual({ a: 1 });
 });
 
-it.each([[['--source', '']], [['--take-over']], [['--source', 'a', '--take-over', 'a']]])(
-  'refuses %j',
-  async (flags) => {
-    const { syncAs } = await repositories(`usage${flags.length}`);
-    expect((await syncAs('', 'a: 1', ...flags)).code).toBe(2);
-  },
-);
+it.each([[['--source', '']], [['--source', 'a', '--take-over', 'a']]])('refuses %j', async (flags) => {
+  const { syncAs } = await repositories(`usage${flags.length}`);
+  expect((await syncAs('', 'a: 1', ...flags)).code).toBe(2);
+});
 
 it('keeps the edit of a field while its map is split and made whole', async () => {
   const { team, syncAs } = await repositories('forms');

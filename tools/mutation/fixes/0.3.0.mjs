@@ -247,7 +247,7 @@ export const FIXES_0_3 = [
     id: 'rollback-refused-before-permission',
     breaks: 'a reader gets KEY_NOT_FOUND instead of 403',
     file: 'libs/node-service/src/config/handlers.ts',
-    find: 'configRollback: {\n    needs: plannedChange,',
+    find: 'configRollback: { needs: plannedChange,',
     replace:
       'configRollback: { needs: (request) => plannedChange(request.key === undefined ? request : { ...request, dryRun: true }),',
     tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=before it says why'],

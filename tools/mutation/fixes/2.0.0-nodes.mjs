@@ -27,4 +27,13 @@ export const FIXES_2_0_NODES = [
     tests: ['libs/node-service/src/secrets/active-key-check.test.ts'],
     undoes: { release: '2.0.0', fix: 'A node with the wrong encryption key' },
   },
+  {
+    id: 'sync-deletes-other-authors-keys',
+    breaks: "one folder's sync deletes another's settings",
+    file: 'libs/node-service/src/config/sync/compare-file.ts',
+    find: 'refuseOthersKeys(parts, compared, call);',
+    replace: '',
+    tests: ['test/e2e/sync/sources.test.ts'],
+    undoes: { release: '2.0.0', fix: 'deletes what another author synced' },
+  },
 ];

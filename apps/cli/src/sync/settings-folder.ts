@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { isSlipOf } from '@latchkey/config/rules';
 import { MAX_SYNC_FILES } from '@latchkey/contracts';
 import type { ConfigFileFormat } from '@latchkey/sdk';
 import { messageOf, usageError } from '../cli-error.js';
@@ -23,6 +24,8 @@ const COPY_SUFFIX =
   /(( -)? copy( \d+)?| ?\(\d+\)| \d+|\.(bak|backup|old|orig|example|sample)|_(BACKUP|BASE|LOCAL|REMOTE)_\d+)$/i;
 /** Nobody expects these to be synced. */
 const NOT_SETTINGS = /^\.(?!env)|^(CODE)?OWNERS$|^README$|\.md$/i;
+/** Formats of settings that a sync cannot read, and slips too short for `isSlipOf`. */
+const UNREAD_EXTENSION = /^(ini|cfg|conf|config|hcl|xml|props|y[a-z]l|yam[a-z]|y[a-z]ml|ya[a-z]l|js[a-z]n)$/;
 const ALLOWED_FALLBACK = /latchkey:[ \t]*allow-fallback[ \t]+(\S+)/g;
 
 export type SettingsFile = {
@@ -49,6 +52,10 @@ export async function readSettingsFolder(folder: string, output: Output): Promis
     const [, described] = SCHEMA_FILE.exec(fileName) ?? [];
     // A broken link is not skipped: reading it gives the error.
     const isOther = fileName.startsWith('.') || statOf(path)?.isFile() === false;
+    if (namespace === undefined && !isOther && isMisnamed(fileName))
+      throw usageError(
+        `${path} would not be read; nothing was changed. End its name in .${Object.keys(FORMATS).join(', .')}, or move it out of the folder`,
+      );
     if (namespace === undefined || format === undefined || isOther || isCopy(namespace)) ignored.push(fileName);
     else if (described !== undefined && format !== 'json')
       throw usageError(`${path}: a schema must be JSON, and named ${described}.schema.json`);
@@ -69,6 +76,14 @@ export async function readSettingsFolder(folder: string, output: Output): Promis
     files.set(file.namespace, { ...file, schema: Buffer.from(JSON.stringify(await readJsonInput(path, output))) });
   }
   return { files: [...files.values()], ignored };
+}
+
+/** Whether a file with no known extension is meant to be synced, unlike a script or a backup. */
+function isMisnamed(fileName: string): boolean {
+  const name = fileName.toLowerCase().replace(/\s+$|\.txt$/, '');
+  if (SETTINGS_FILE.test(name.replace(/[,_-](?=\w+$)/, '.'))) return true;
+  const extension = /\.(\w+)$/.exec(name)?.[1] ?? '';
+  return UNREAD_EXTENSION.test(extension) || Object.keys(FORMATS).some((known) => isSlipOf(extension, known));
 }
 
 function namesIn(folder: string): readonly string[] {

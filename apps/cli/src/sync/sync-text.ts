@@ -23,7 +23,7 @@ const MAX_PARTS = 10;
 /** A comment only counts its unchanged files if there are more. */
 const MAX_UNCHANGED_FILES = 20;
 /** The notes of a node that a plan shows as warnings. */
-const WARNING_NOTES = ['OTHER_AUTHOR', 'OTHER_SOURCE', 'BASE_ERASED', 'FORM_LOST', 'OLD_NAMESPACE'];
+const WARNING_NOTES = ['OTHER_SOURCE', 'BASE_ERASED', 'FORM_LOST', 'OLD_NAMESPACE'];
 
 export const folderText = (plan: FolderPlan): string =>
   [fileLines(plan), ...otherSections(plan)]

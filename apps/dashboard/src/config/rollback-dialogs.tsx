@@ -1,7 +1,7 @@
 import { Checkbox, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
-import { request } from '../api/request.js';
+import { hasCode, request } from '../api/request.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { Loaded } from '../components/loaded.js';
 import { counted } from '../format.js';
@@ -27,17 +27,29 @@ type DialogProps = { readonly path: string; readonly onClose: () => void };
 /** An undefined `target` deletes the setting. */
 export type Restoration = { readonly current: Version | undefined; readonly target: Version | undefined };
 
+/** If the node refuses to leave a part of a change, a second confirmation says that this is meant. */
+function usePartial(label: string): { partial: boolean; label: string; guard: (error: unknown) => never } {
+  const [partial, setPartial] = useState(false);
+  const guard = (error: unknown): never => {
+    if (!hasCode(error, 'REVISION_MISMATCH') || error.body.details?.['reason'] !== 'partial') throw error;
+    setPartial(true);
+    throw new Error(`${error.message.replace(/\. (To|If) .*/, '')}.`);
+  };
+  return { partial, label: partial ? `${label} only this part` : label, guard };
+}
+
 /** Takes back the change at `revision`: of one setting, of all that it wrote, or with all later changes of its namespace. */
 export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly revision: number }): ReactNode {
   const [scope, setScope] = useState<Scope>('setting');
   const note = useNote(`undo revision ${revision}`);
+  const { partial, label: confirmLabel, guard } = usePartial('Undo');
   const history = useHistory(path, revision);
   const [current, target] = history.data?.versions.toReversed() ?? [];
   const isKnown = target !== undefined || current?.version === 1;
   const rollBack = (dryRun: boolean): Promise<Plan> =>
     request(`${routeOf(path)}/rollback`, {
       method: 'POST',
-      body: JSON.stringify({ ...note, revision: revision - 1, dryRun }),
+      body: JSON.stringify({ ...note, revision: revision - 1, dryRun, partial: dryRun || partial }),
     });
   const plan = useQuery({
     queryKey: ['rollback', path, revision],
@@ -51,7 +63,7 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
   const shown = plan.data?.changes;
   const showSaved = useShowSaved();
   const undo = async (): Promise<Written> => {
-    if (scope === 'setting') return restoreSetting({ path, current, note }, target);
+    if (scope === 'setting') return restoreSetting({ path, current, note }, target, partial);
     if (scope === 'change') return undoAll(path, revision, { author: note.author });
     // A namespace rollback takes no precondition, so the plan is compared once more.
     const { data } = await plan.refetch({ throwOnError: true });
@@ -70,8 +82,8 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
   return (
     <ConfirmDialog
       title={`Undo the change of ${path}?`}
-      confirmLabel="Undo"
-      action={isReady ? async () => showSaved({ ...(await undo()), namespace: namespaceOf(path) }) : null}
+      confirmLabel={scope === 'change' ? 'Undo' : confirmLabel}
+      action={isReady ? async () => showSaved({ ...(await undo().catch(guard)), namespace: namespaceOf(path) }) : null}
       onClose={onClose}
     >
       {choice('namespace', `Roll back all of ${namespaceOf(path)} to before this change`)}
@@ -100,13 +112,17 @@ const plannedChanges = ({ changes, warnings = [] }: Plan): ReactNode => (
 
 export function RestoreDialog({ path, current, target, onClose }: DialogProps & Restoration): ReactNode {
   const note = useNote(`roll back to revision ${target?.revision}`);
+  const { partial, label, guard } = usePartial('Roll back');
   const showSaved = useShowSaved();
   return (
     <ConfirmDialog
       title={`Roll back ${path}?`}
-      confirmLabel="Roll back"
+      confirmLabel={label}
       action={async () =>
-        showSaved({ ...(await restoreSetting({ path, current, note }, target)), namespace: namespaceOf(path) })
+        showSaved({
+          ...(await restoreSetting({ path, current, note }, target, partial).catch(guard)),
+          namespace: namespaceOf(path),
+        })
       }
       onClose={onClose}
     >

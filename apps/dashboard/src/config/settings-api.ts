@@ -67,6 +67,7 @@ export function useNote(comment: string): Note {
 export function restoreSetting(
   { path, current, note }: Change,
   target: Pick<Version, 'type' | 'revision'> | undefined,
+  partial: boolean,
 ): Promise<Written> {
   const query = { key: keyOf(path) };
   const ifMatch = tagOf(current);
@@ -75,7 +76,7 @@ export function restoreSetting(
   return request(`${routeOf(path)}/-/rollback`, {
     method: 'POST',
     query,
-    body: JSON.stringify({ ...note, revision: target.revision }),
+    body: JSON.stringify({ ...note, revision: target.revision, partial }),
     ifMatch,
   });
 }

@@ -73,6 +73,8 @@ export type ConfigPlan = ConfigDiff & {
 export type ConfigRollbackOptions = ConfigChangeOptions &
   ReviewOptions & {
     readonly toRevision: number;
+    /** Allows it to leave the rest of a synced commit, or a changed key below or above `key`. */
+    readonly partial?: boolean;
     /** Restores only this key. */
     readonly key?: string;
     /** Restores only the keys that start with this prefix. */
@@ -83,9 +85,11 @@ export type ConfigRollbackOptions = ConfigChangeOptions &
 
 export type ConfigUndoOptions = ConfigChangeOptions &
   ReviewOptions & {
+    /** Allows it to leave what the same synced commit changed in other namespaces. */
+    readonly partial?: boolean;
     /** Undoes the change only for this key. */
     readonly key?: string;
-    /** The revision of the change to undo. Default: the last one that changed a value. */
+    /** The revision of the change to undo. Default: the last one that changed a value, unless that took back another. */
     readonly revision?: number;
     /** Starts a roll-out of the changes instead of storing them. */
     readonly rollout?: RolloutPlan;

@@ -23,7 +23,7 @@ export type ConfigSetOptions = ConfigWriteOptions & {
   readonly replace?: boolean;
 };
 
-export type RollbackOptions = ConfigChangeOptions & { readonly toRevision: number; readonly rollout?: RolloutPlan };
+export type RollbackOptions = ConfigChangeOptions & Pick<ConfigRollbackOptions, 'toRevision' | 'partial' | 'rollout'>;
 export type DiffOptions = RevealOptions & {
   readonly fromRevision: number;
   readonly toRevision?: number;
@@ -60,17 +60,24 @@ export const CHECK = {
     ifRunning: FLAG,
   }),
   rollback: optionCheck<RollbackOptions>('config.rollback', {
+    partial: FLAG,
     toRevision: CHECKED_LATER,
     ...CHANGE,
     rollout: CHECKED_LATER,
   }),
   rollbackAll: optionCheck<ConfigRollbackOptions>('config.rollbackAll', {
+    partial: FLAG,
     ...REVIEW,
     toRevision: CHECKED_LATER,
     key: NOT_UNDEFINED,
     prefix: NOT_UNDEFINED,
   }),
-  undo: optionCheck<ConfigUndoOptions>('config.undo', { ...REVIEW, key: NOT_UNDEFINED, revision: NOT_UNDEFINED }),
+  undo: optionCheck<ConfigUndoOptions>('config.undo', {
+    ...REVIEW,
+    partial: FLAG,
+    key: NOT_UNDEFINED,
+    revision: NOT_UNDEFINED,
+  }),
   diff: optionCheck<DiffOptions>('config.diff', {
     reveal: FLAG,
     fromRevision: CHECKED_LATER,

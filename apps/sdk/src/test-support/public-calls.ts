@@ -249,16 +249,16 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
       history: { args: ['a', {}], options: { reveal: true }, alsoTakes: numberAsKey },
       rollback: {
         args: ['a', { toRevision: 1 }],
-        options: { ...CHANGE, toRevision: 1, rollout: REVIEW.rollout },
+        options: { ...CHANGE, partial: true, toRevision: 1, rollout: REVIEW.rollout },
         needs: ['toRevision'],
         alsoTakes: numberAsKey,
       },
       rollbackAll: {
         args: [{ toRevision: 1 }],
-        options: { ...REVIEW, toRevision: 1, key: 'a', prefix: 'a' },
+        options: { ...REVIEW, partial: true, toRevision: 1, key: 'a', prefix: 'a' },
         needs: ['toRevision', 'key', 'prefix'],
       },
-      undo: { args: [{}], options: { ...REVIEW, key: 'a', revision: 1 }, needs: ['key', 'revision'] },
+      undo: { args: [{}], options: { ...REVIEW, partial: true, key: 'a', revision: 1 }, needs: ['key', 'revision'] },
       diff: {
         args: [{ fromRevision: 1 }],
         options: { reveal: true, fromRevision: 1, toRevision: 1, prefix: 'a' },

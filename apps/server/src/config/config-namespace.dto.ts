@@ -18,7 +18,7 @@ import {
   IsText,
   OptionalField,
 } from '../transport/field-rules.js';
-import { GuardedChange, IsGivenJson, IsSecretFlag, OptionalRolloutPlan, RevealQuery } from './config.dto.js';
+import { PARTIAL, GuardedChange, IsGivenJson, IsSecretFlag, OptionalRolloutPlan, RevealQuery } from './config.dto.js';
 
 const DRY_RUN = 'Returns the changes without applying them.';
 const CHECK = 'With `dryRun`: also asks the running instances, as a plan does.';
@@ -44,11 +44,13 @@ export class NamespaceRollbackBody extends GuardedChange {
   @OptionalRolloutPlan() rollout?: RolloutPlan;
   @OptionalField() @IsFlag(CHECK) check?: boolean;
   @OptionalField() @IsPositiveInteger(TIMEOUT) timeoutMs?: number;
+  @OptionalField() @IsFlag(PARTIAL) partial?: boolean;
 }
 
 export class ConfigUndoBody extends GuardedChange {
   @IsPositiveInteger('The revision of the change.') revision!: number;
   @OptionalField() @IsFlag('Undoes all namespaces and steps of its sync. Keys are then `namespace/key`.') all?: boolean;
+  @OptionalField() @IsFlag(PARTIAL) partial?: boolean;
   @OptionalField() @IsFlag(DRY_RUN) dryRun?: boolean;
 }
 

@@ -88,8 +88,11 @@ export class ConfigHistoryQuery extends RevealQuery {
   @OptionalField() @IsNaturalText('Only entries before this position, for the next page.') before?: string;
 }
 
+export const PARTIAL = 'Allows it to leave the rest of a commit, or a changed key below or above the restored one.';
+
 export class RollbackBody extends GuardedChange {
   @IsPositiveInteger() revision!: number;
+  @OptionalField() @IsFlag(PARTIAL) partial?: boolean;
   @OptionalRolloutPlan() rollout?: RolloutPlan;
 }
 

@@ -133,6 +133,8 @@ type RollbackRequest = InNamespace &
     readonly toRevision: number;
     /** Refuses with KEY_NOT_FOUND instead of deleting `key`. */
     readonly mustExist?: boolean;
+    /** Allows it to leave a part of a commit, or a changed key below or above `key`. */
+    readonly partial?: boolean;
     readonly precondition?: Precondition;
     /** Starts a roll-out instead of writing. */
     readonly rollout?: RolloutPlan;
@@ -145,6 +147,8 @@ type UndoRequest = InNamespace &
     readonly key?: string;
     /** Undoes it in every namespace and every step of its sync, and gives each key as `namespace/key`. */
     readonly all?: boolean;
+    /** Allows it to leave what the same commit changed elsewhere. */
+    readonly partial?: boolean;
     /** Of the change. A dry run may omit it, to find the last one. */
     readonly revision?: number;
     readonly rollout?: RolloutPlan;
@@ -252,6 +256,7 @@ export const CONFIG_OPERATIONS = {
     mustExist: ofKeyRollback(checkBoolean),
     precondition: ofKeyRollback(checkPrecondition),
     rollout: optional(checkPlan),
+    partial: optional(checkBoolean),
   }),
   /** Restores what one change replaced. REVISION_MISMATCH if one of those settings has changed since. */
   configUndo: sessionWrite<UndoRequest, ConfigDiffResult & { readonly undone: RecordedChange }>({
@@ -269,6 +274,7 @@ export const CONFIG_OPERATIONS = {
     ...CHANGE_CONTEXT,
     ...REVIEW,
     rollout: optional(checkPlan),
+    partial: optional(checkBoolean),
   }),
   configImport: sessionWrite<ImportRequest, ImportResult>({
     namespace: checkNamespace,

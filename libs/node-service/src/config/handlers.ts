@@ -23,17 +23,16 @@ import { changeCommandOf, settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
 import { exportFile, importFile } from './import-export.js';
 import { applyWrites } from './planner/apply-writes.js';
-import { noteAbout } from './planner/warning-text.js';
 import { applyPlan } from './planner/planned-change.js';
 import { purge } from './purge.js';
 import { rollBackKey } from './roll-back-key.js';
 import { withinNamespace } from './schema-checker.js';
 import { setSchema } from './set-schema.js';
 import { isConditionalChange, isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
-import { differences, snapshotAt, type Snapshot } from './snapshots.js';
+import { refuseUnknownName, differences, snapshotAt, type Snapshot } from './snapshots.js';
 import { syncFile } from './sync/stepwise/sync-file.js';
 import { planFolder, syncFolder } from './sync/sync-folder.js';
-import { withRestOfCommits } from './undo/rest-of-commit.js';
+import { refuseHalfRollback } from './undo/rest-of-commit.js';
 import { undoAll } from './undo/undo-all.js';
 import { undoChange } from './undo/undo-change.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
@@ -111,13 +110,7 @@ export const CONFIG_HANDLERS = {
     toResult: historyCut,
   },
   configDiff: { needs: ({ namespace }) => onNamespace(namespace, 'read'), run: largeRead<'configDiff'>(diff) },
-  configRollback: {
-    needs: plannedChange,
-    run: async (parts, request, call) => {
-      const result = await rollBack(parts, request, call);
-      return schedulerOf(parts.clock).share(withRestOfCommits(parts.reader, request, result, call.guard.may));
-    },
-  },
+  configRollback: { needs: plannedChange, run: rollBack },
   configUndo: {
     needs: plannedChange,
     run: limited<'configUndo'>((parts, request, call) =>
@@ -205,18 +198,19 @@ async function rollBackAll(
   call: RunCall,
 ): Promise<ResultOf<'configRollback'>> {
   const target = await snapshotAt(parts, request, request.toRevision);
-  const { namespace, prefix = '' } = request;
+  const { prefix = '' } = request;
+  if (target.size === 0) refuseUnknownName(parts.reader, request);
   const names = (key: string): boolean => key.startsWith(prefix);
   let spared: readonly ConfigNote[] = [];
   const targetOf = async (current: Snapshot): Promise<Snapshot> => {
     const restored = await schedulerOf(parts.clock).run(restorable(parts, request, current, target));
     spared = restored.notes;
+    const changes = differences(current, restored.target);
+    await schedulerOf(parts.clock).run(refuseHalfRollback(parts.reader, request, changes, call.guard.may));
     return restored.target;
   };
   const result = await applyPlan(parts, { request, call, isExact: true, targetOf, names });
-  if (target.size + result.changes.length + spared.length > 0)
-    return { ...result, ...warned([], [...(result.notes ?? []), ...spared]) };
-  return { ...result, notes: [...(result.notes ?? []), ...noteAbout('NOTHING_TO_RESTORE', [prefix || namespace])] };
+  return { ...result, ...warned([], [...(result.notes ?? []), ...spared]) };
 }
 
 async function listSchemas(

@@ -32,7 +32,7 @@ import { outputOf } from './job-output.js';
 import { applyPlan, SHOWN_KEY_CHARACTERS } from './planner/planned-change.js';
 import { replacedNotes } from './planner/replaced-values.js';
 import { withinNamespace } from './schema-findings.js';
-import { snapshotAt, type Snapshot } from './snapshots.js';
+import { refuseUnknownName, snapshotAt, type Snapshot } from './snapshots.js';
 import { noteAbout } from './planner/warning-text.js';
 import { FileSecrets } from '../secrets/similar-names/copies-in-file.js';
 import { isBelowSecret, withSecretsSpared } from '../secrets/imported-secrets.js';
@@ -320,6 +320,7 @@ export async function exportFile(
   // A misspelt prefix must not pass for a backup.
   if (stored.size === 0 && (request.prefix ?? '') !== '')
     throw wireError('NOT_FOUND', `no key of ${namespace} starts with ${JSON.stringify(request.prefix)}`);
+  if (stored.size === 0) refuseUnknownName(parts.reader, request);
   const secretOf = (key: string, value: Uint8Array): Uint8Array => {
     const plain = reveal === true ? parts.sealer.open(settingKey(namespace, key), value) : PLACEHOLDER_JSON;
     if (plain instanceof WireError) throw plain;

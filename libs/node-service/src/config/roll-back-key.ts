@@ -8,6 +8,7 @@ import {
 import { schedulerOf } from '@latchkey/scheduler';
 import {
   isSecretValue,
+  isSyncComment,
   key as toKey,
   revision as toRevision,
   type CommandOrigin,
@@ -20,10 +21,11 @@ import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js'
 import { settingKey } from './config-command.js';
 import { untilUndisturbed, type ConfigParts } from './config-parts.js';
 import { submit } from './planner/submit.js';
-import { rollbackNotes } from './rollback-notes.js';
+import { checkRollbackScope } from './rollback-scope.js';
 import { isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
 import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
+import { refuseHalfRollback } from './undo/rest-of-commit.js';
 import type { RunCall } from '../requests/handler.js';
 import { restorable } from '../secrets/past-secrets.js';
 
@@ -44,6 +46,7 @@ export async function rollBackKey(
     dryRun,
     check,
     strict: _strict,
+    partial: _partial,
     timeoutMs: _timeoutMs,
     rollout,
     ...fields
@@ -63,7 +66,7 @@ export async function rollBackKey(
   const isSealed = value !== null && plain !== undefined && isSecretValue(value) && !isSecretValue(plain);
   if (value === null && mustExist)
     throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${targetRevision}`);
-  const notes = await schedulerOf(parts.clock).share(rollbackNotes(reader, request, target.size + current.size === 0));
+  await schedulerOf(parts.clock).share(checkRollbackScope(reader, request, earlier.size === 0));
   const write = {
     ...fields,
     value,
@@ -73,6 +76,9 @@ export async function rollBackKey(
   const checked = parseRequest({ ...write, op: 'configSet' }, parts.limits);
   if (checked instanceof InvalidRequest) throw new WireError(checked.body);
   const changes = differences(current, target);
+  // Dropping a hand edit is a step towards an undo of all.
+  if (isSyncComment(reader.configHistory.versions(key).at(-1)?.comment ?? ''))
+    await schedulerOf(parts.clock).share(refuseHalfRollback(reader, request, changes, call.guard.may));
   const command = settingCommandOf(write);
   const writes = [{ key: request.key, value }];
   const store = async (): Promise<ConfigDiffResult> => {
@@ -95,7 +101,7 @@ export async function rollBackKey(
     call,
     settings,
     changes,
-    notes: [...notes, ...spared],
+    notes: spared,
     command: submitted,
     store,
     names,

@@ -12,6 +12,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { ValueOf } from '../history/past-values.js';
+import { currentKeys, keysWithHistory } from '../kv/pages.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';
@@ -136,3 +137,10 @@ const tooLarge = (): WireError =>
     'TOO_LARGE',
     `one request can read at most ${MAX_SNAPSHOT_KEYS} settings and ${MAX_SNAPSHOT_BYTES} bytes of them; select fewer with a key prefix, or split the namespace`,
   );
+
+/** A misspelt name must not pass for an empty one. @throws WireError NOT_FOUND if it has neither settings nor history */
+export function refuseUnknownName(reader: StateReader, { namespace, prefix = '' }: Scope): void {
+  const start = settingKey(namespace, prefix);
+  if (keysWithHistory(reader, start).next().done === true && currentKeys(reader, start).next().done === true)
+    throw wireError('NOT_FOUND', `no settings under ${namespace}/${prefix}, now or in the history; check the name`);
+}

@@ -171,7 +171,15 @@ function drawReturn(context: IntentContext, kind: 'rollback' | 'rollbackAll' | '
   if (kind === 'undo') {
     const writes = changesOf(settings, all);
     const text = `undo, to ${describeWrites(writes)}`;
-    return { ...common, text, writes, plan: (config) => config.undo(DRY_RUN), send: (config, how) => config.undo(how) };
+    // The last change may be an undo.
+    const last = { revision: history.at(-1)?.revision ?? 0 };
+    return {
+      ...common,
+      text,
+      writes,
+      plan: (config) => config.undo({ ...last, ...DRY_RUN }),
+      send: (config, how) => config.undo({ ...last, ...how }),
+    };
   }
   const key = kind === 'rollback' ? drawKey(context, 1) : undefined;
   const writes = key === undefined ? all : new Map([[key, past.get(key) ?? null]]);
@@ -179,9 +187,12 @@ function drawReturn(context: IntentContext, kind: 'rollback' | 'rollbackAll' | '
     ...common,
     writes,
     text: `${kind} to revision ${toRevision}: ${describeWrites(writes)}`,
-    plan: (config) => config.rollbackAll({ toRevision, ...DRY_RUN, ...(key === undefined ? {} : { key }) }),
+    plan: (config) =>
+      config.rollbackAll({ toRevision, partial: true, ...DRY_RUN, ...(key === undefined ? {} : { key }) }),
     send: (config, how) =>
-      key === undefined ? config.rollbackAll({ toRevision, ...how }) : config.rollback(key, { toRevision, ...how }),
+      key === undefined
+        ? config.rollbackAll({ toRevision, ...how })
+        : config.rollback(key, { toRevision, partial: true, ...how }),
   };
 }
 

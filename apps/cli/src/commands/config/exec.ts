@@ -1,14 +1,17 @@
 import type { Command } from 'commander';
-import { variableName, withOverriddenFields } from '@latchkey/config/rules';
+import { isSlipOf, variableName, withOverriddenFields } from '@latchkey/config/rules';
 import type { RevealOptions } from '@latchkey/sdk';
-import { usageError } from '../../cli-error.js';
+import { CliError, usageError } from '../../cli-error.js';
+import { withOneCluster } from '../../client/one-cluster.js';
 import { withClient } from '../../client/with-client.js';
 import { runGuarded } from '../../command-runner/guarded-command.js';
+import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { parseConfigPrefix } from './config-path.js';
 import { globalOptions } from '../arguments/global-options.js';
 import { showValue } from '../arguments/json-value.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
+import { readNamespaces } from './namespaces.js';
 import { unlistedFields, type Setting } from './object-fields.js';
 import { revealOption } from './secret-flags.js';
 
@@ -19,7 +22,8 @@ const LOADER_VARIABLE =
 export const MAX_VARIABLE_BYTES = 128 * 1024 - 1;
 const KILL_AFTER_MS = 10_000;
 
-type ExecFlags = LayersFlag & RevealOptions & { readonly envPrefix?: string; readonly keepCase?: true };
+type ExecFlags = LayersFlag &
+  RevealOptions & { readonly envPrefix?: string; readonly keepCase?: true; readonly allowEmpty?: true };
 
 export function addExecCommand(config: Command, output: Output): void {
   config
@@ -31,6 +35,7 @@ export function addExecCommand(config: Command, output: Output): void {
     .addOption(layersOption())
     .option('--env-prefix <text>', 'put this before every name, such as APP_')
     .option('--keep-case', 'do not convert names to upper case')
+    .option('--allow-empty', 'start the command although the name, or one of its layers, has no settings')
     .addOption(revealOption())
     .action(async (path: string, [program = '', ...args]: readonly string[], flags: ExecFlags, command: Command) => {
       const { namespace, prefix } = parseConfigPrefix(path);
@@ -41,7 +46,10 @@ export function addExecCommand(config: Command, output: Output): void {
         const fields = await unlistedFields(layers, prefix, listed, { reveal });
         return withFields(listed, fields, flags, output);
       });
-      if (entries.length === 0) output.note(`warning: no settings under ${path}`);
+      if (flags.allowEmpty !== true) {
+        if (entries.length === 0) throw notStarted(`no settings under ${path}; check the name`);
+        if (flags.layers !== undefined) await refuseSlips([...flags.layers, namespace], command, output);
+      }
       const merged = flags.layers === undefined ? withOverriddenFields(entries) : entries;
       const environment = { ...process.env, ...variablesOf(merged, flags, output) };
       output.exitWith(
@@ -57,7 +65,18 @@ export function addExecCommand(config: Command, output: Output): void {
     });
 }
 
-/** @throws CliError (usage) */
+const notStarted = (problem: string): CliError =>
+  new CliError(EXIT_CODE.notFoundOrHeld, `the command was not started: ${problem}, or add --allow-empty`);
+
+/** A layer may be empty, but not one keystroke from a namespace that has settings. @throws CliError */
+async function refuseSlips(layers: readonly string[], command: Command, output: Output): Promise<void> {
+  const names = (await readNamespaces(withOneCluster(globalOptions(command), output))).map(({ name }) => name);
+  for (const layer of layers.filter((each) => !names.includes(each))) {
+    const meant = names.find((name) => !layers.includes(name) && isSlipOf(layer, name));
+    if (meant !== undefined) throw notStarted(`${layer} has no settings; write ${meant}`);
+  }
+}
+
 /** A field is left out if its variable name is taken. */
 function withFields(
   listed: readonly Setting[],

@@ -15,7 +15,6 @@ import { failureMarkdown } from './plan-text.js';
 import { revealOption } from './secret-flags.js';
 import type { PlanFormat } from './show-plan.js';
 import { addSync, planOfFolder, withFolderFlags, type FolderFlags } from './sync.js';
-import { warnIfEmpty } from './unknown-names.js';
 
 type ImportFlags = Omit<ConfigImportOptions, keyof DeliveryFlags> & DeliveryFlags;
 type Import = {
@@ -132,7 +131,6 @@ function addExport(config: Command, output: Output): void {
         const text = await withClient(globalOptions(command), async (latchkey) => {
           const client = latchkey.config(namespace);
           const exported = await client.export({ ...flags, ...scope });
-          await warnIfEmpty(latchkey, namespace, scope.prefix ?? '', output);
           return exported;
         });
         output.line(text.replace(/\n$/, ''));

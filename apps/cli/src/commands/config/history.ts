@@ -72,7 +72,8 @@ function addRollback(parent: Command, output: Output): void {
     .description('Restores a key or a whole namespace to an earlier revision, as one new revision.')
     .argument('<key>', 'a key (payments/limits/max), a namespace (payments), or with --prefix a section')
     .requiredOption('--to <revision>', 'a revision from "config history"', parseRevision)
-    .option('--prefix', 'restore every key that starts with <key>');
+    .option('--prefix', 'restore every key that starts with <key>')
+    .option('--partial', 'restore it although the rest of a commit, or a changed key below it, stays');
   withChangeFlags(rollback).action(
     async (path: string, { to, prefix: isPrefix, ...given }: RollbackFlags, command: Command) => {
       const options = globalOptions(command);
@@ -86,8 +87,6 @@ function addRollback(parent: Command, output: Output): void {
           return writtenDiff(await config.rollbackAll({ ...target, ...scope }));
         const result = { key: scope.key, ...(await config.rollback(scope.key, target)) };
         const isPending = delivery.type === 'rollout' && delivery.isDetached;
-        if (result.notes?.some(({ code }) => code === 'NOTHING_TO_RESTORE'))
-          return { result, warnings: result.warnings, text: (note) => `${path} has nothing to restore (${note})` };
         const text = (note: string): string =>
           isPending
             ? `${path} goes back to revision ${to} (${note})`

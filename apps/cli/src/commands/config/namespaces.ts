@@ -32,7 +32,7 @@ export function addNamespacesCommand(config: Command, output: Output): void {
     });
 }
 
-async function readNamespaces(options: HttpOptions): Promise<readonly Namespace[]> {
+export async function readNamespaces(options: HttpOptions): Promise<readonly Namespace[]> {
   // By name, because a namespace that is created meanwhile shifts the pages.
   const counts = new Map<string, number>();
   for (let offset = 0; ; offset += PAGE_SIZE) {

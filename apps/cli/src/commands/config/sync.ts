@@ -41,7 +41,11 @@ export const withFolderFlags = (command: Command): Command =>
       'a name for this folder, which owns its keys; syncs without it share one source',
       parseSource,
     )
-    .option('--take-over [source]', "take the files' keys from another source, by default the unnamed one", parseSource)
+    .option(
+      '--take-over [source]',
+      "take the files' keys from another source, by default the unnamed one; alone, from its other authors",
+      parseSource,
+    )
     .option('--overwrite [keys...]', "replace hand edits with the files' values: all, or those of <namespace>/<key>")
     .option('--allow-empty', 'let a file without settings delete those that it had');
 
@@ -104,7 +108,8 @@ function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey
   });
   const { overwrite = [], allowEmpty = false, author, comment, source, force } = flags;
   const takeOver = flags.takeOver === true ? '' : flags.takeOver;
-  if (takeOver === (source ?? '')) throw usageError('--take-over needs a --source other than the one that hands over');
+  if (source !== undefined && takeOver === source)
+    throw usageError('--take-over needs a --source other than the one that hands over');
   const namespaces = folder.files.map(({ namespace }) => namespace);
   const byNamespace = new Map<string, true | readonly string[]>();
   for (const path of overwrite === true ? namespaces : overwrite) {

@@ -16,11 +16,13 @@ type Flags = Omit<ConfigUndoOptions, keyof DeliveryFlags> & DeliveryFlags & { re
 export function addUndoCommand(parent: Command, output: Output): void {
   const undo = parent
     .command('undo')
-    .description('Reverts the last change of a key or a namespace. A second undo reverts the first.')
+    .description('Reverts the last change of a key or a namespace. To revert an undo, give its --revision.')
     .argument('<key>', 'a key (payments/limits/max) or a namespace (payments)')
     .option('--revision <revision>', 'revert this change, unless its keys have changed since', parseRevision)
+    .option('--partial', 'revert it although the rest of its commit stays')
     .addOption(
       new Option('--all', 'revert it in all namespaces and steps of its sync, or finish an undo').conflicts([
+        'partial',
         'ifAccepted',
         'rollout',
         'strict',

@@ -20,7 +20,11 @@ export function storeRepairs(parts: RepairParts): StoreRepairs {
   };
 }
 
-export async function renewCopy(stores: Stores, parts: Omit<RepairParts, 'openStores'>, copy: FoundCopy): Promise<Renewed> {
+export async function renewCopy(
+  stores: Stores,
+  parts: Omit<RepairParts, 'openStores'>,
+  copy: FoundCopy,
+): Promise<Renewed> {
   const { settings, logger, clock } = parts;
   const { reason, verdict, mayBeRestart } = copy;
   const bounds = { ...copy, processNowMs: clock.wallTimeMs() };

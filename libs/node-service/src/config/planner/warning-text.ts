@@ -45,10 +45,6 @@ export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWar
 const NOTES = {
   STORED_WHOLE: (named: string) =>
     `${named}: stored as one value, because the schema describes an object. The fields have no keys of their own; get the object, or read them with live or layers`,
-  NOT_RESTORED: (named: string) =>
-    `${named}: has changed since that revision too, and stays as it is; --prefix (rollbackAll) restores the keys below as well`,
-  NOTHING_TO_RESTORE: (named: string) =>
-    `${named}: has no setting, and had none at that revision, so nothing was restored; check the name`,
 };
 
 export const noteAbout = (code: keyof typeof NOTES, keys: readonly string[]): readonly ConfigNote[] =>

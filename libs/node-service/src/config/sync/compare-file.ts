@@ -12,6 +12,7 @@ import { basesOf } from './bases.js';
 import { Fingerprints } from './fingerprints.js';
 import type { Value } from './json-values.js';
 import type { Sides } from './key-values.js';
+import { refuseOthersKeys } from './other-authors.js';
 import { ownershipOf, shapeOf, type Ownership, type Viewer } from './ownership.js';
 import { compareThreeWays, type Comparison } from './three-way.js';
 
@@ -70,7 +71,10 @@ export async function compareFile(parts: ConfigParts, request: FileRequest, call
   const compare = async (state: typeof first): Promise<Compared> => {
     const known = { ...reading, ...state };
     const sides = { ...known, ...(await scheduler.run(ownershipOf(state.bases, viewer, known))) };
-    return { ...sides, ...(await scheduler.run(compareThreeWays(sides))), again: async () => compare(await read()) };
+    const again = async (): Promise<Compared> => compare(await read());
+    const compared = { ...sides, ...(await scheduler.run(compareThreeWays(sides))), again };
+    refuseOthersKeys(parts, compared, call);
+    return compared;
   };
   return compare(first);
 }

@@ -10,7 +10,7 @@ import {
   type WireDifference,
 } from '@latchkey/contracts';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
-import { isSyncComment, key as toKey, prefixRange, type StateReader } from '@latchkey/state-machine';
+import { isSyncComment, key as toKey, type StateReader } from '@latchkey/state-machine';
 import type { RunCall } from '../../requests/handler.js';
 import { unmarkedSides } from '../../secrets/marked-change.js';
 import { maskedChanges } from '../../secrets/masked-changes.js';
@@ -24,14 +24,13 @@ import { viewerOf, type Compared } from './compare-file.js';
 import { isKind } from './forms.js';
 import { isSecret } from './json-values.js';
 import { oldNamespaceNotes } from './old-namespace.js';
+import { otherAuthors } from './other-authors.js';
 import { otherSourceNotes } from './other-sources.js';
 import { runningRollout } from './stepwise/running-rollout.js';
 import { adoptedKind, formOf } from './sync-command.js';
 import { vanishedFiles } from './vanished-files.js';
 
 type Result = ResultOf<'configSync'>;
-/** Whether this author is another than the caller, and shares the unnamed source with it. */
-type IsOther = (author: string) => boolean;
 
 export async function fileResult(
   parts: ConfigParts,
@@ -53,7 +52,7 @@ export async function fileResult(
   return {
     ...result,
     changes,
-    ...warned([], [...all.flat(), ...ownerNotes(compared, isOther), ...baseNotes(compared)]),
+    ...warned([], [...all.flat(), ...ownerNotes(compared), ...baseNotes(compared)]),
     vanished: folder ? await scheduler.run(vanishedFiles(parts.reader, { ...search, folder }, call.guard.may)) : [],
     edits: await scheduler.run(describedEdits(parts, compared)),
     keyCount: parsed.imported.settingCount,
@@ -67,16 +66,7 @@ export async function fileResult(
   };
 }
 
-function otherAuthors(parts: ConfigParts, { request, own, file }: Compared, call: RunCall): IsOther {
-  if (request.source !== undefined) return () => false;
-  // A token that only plans is not the one that will sync. That one has synced the keys which stay in the file.
-  const authors = call.guard.may({ permission: 'write', range: prefixRange(settingKey(request.namespace)) })
-    ? new Set([authorOf(parts, request, call)])
-    : new Set([...own].flatMap(([key, { claim }]) => (file.has(key) ? textOfBytes(claim.author) : [])));
-  return (author) => !authors.has(author);
-}
-
-function ownerNotes({ changes, own, foreign, released, adopted, request }: Compared, isOther: IsOther): ConfigNote[] {
+function ownerNotes({ foreign, released, adopted, request }: Compared): ConfigNote[] {
   const noteAbout = (code: string, keys: readonly string[], textOf: (key: string) => string | false): ConfigNote[] => {
     const groups = new Map<string, string[]>();
     for (const key of keys) {
@@ -93,15 +83,7 @@ function ownerNotes({ changes, own, foreign, released, adopted, request }: Compa
     const name = textOfBytes(source);
     return `${verb} ${sourceText(name)}, whose file has it too; if this folder replaces that one, sync the key once with ${takeOverFlag(name)}`;
   };
-  const deleted = [...changes.keys()].filter((key) => changes.get(key) === null && own.has(key));
   return [
-    ...noteAbout('OTHER_AUTHOR', deleted, (key) => {
-      const author = textOfBytes(own.get(key)?.claim.author ?? '');
-      return (
-        isOther(author) &&
-        `this deletes what ${author || 'an unnamed author'} synced; if that is another folder, give each its own --source`
-      );
-    }),
     ...noteAbout('SHARED', adopted, shared('shared with')),
     ...noteAbout('SHARED', released, shared('stays for')),
   ];

@@ -36,7 +36,7 @@ export function* otherSourceNotes(
         `${fileName}: ${named}: belongs to ${sourceText(source)}, and overrides the value that this file has above it`,
     ),
   );
-  if (takeOver === undefined) return notes;
+  if (takeOver === undefined || takeOver === (request.source ?? '')) return notes;
   const leftText = (named: string): string =>
     `${named}: stays with ${sourceText(takeOver)}, because this folder lacks it; that is right if another folder has it. Otherwise, to delete it, take it over first, and drop it in a later commit`;
   const lacking = folder

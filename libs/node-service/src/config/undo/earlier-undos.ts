@@ -1,4 +1,5 @@
-// An undo of all continues the undos before it. Reverting one would bring the bad commit back.
+// Reverting an undo would bring the bad value back. So an undo of all continues the undos before it, and any other is refused.
+import type { RecordedChange } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSyncComment, type StateReader } from '@latchkey/state-machine';
 import { wireError } from '../../wire/wire-error.js';
@@ -45,15 +46,41 @@ export function* meantChange(reader: StateReader, last: readonly Step[]): Steps<
   return origins;
 }
 
+/**
+ * An undo under a comment of its own, a rollback and a repair by hand look alike: they restore earlier values. Only a
+ * caller who did that themselves, and gave no reason, is taken to know. @throws WireError
+ */
+export function* refuseSecondUndo(
+  reader: StateReader,
+  steps: readonly Step[],
+  { revision, author, comment }: RecordedChange,
+  caller: string,
+): Steps {
+  if (!isUndoComment(comment)) {
+    if (isSyncComment(comment) || (author === caller && comment === '')) return;
+    // Deletions alone are no sign, because any key was once absent.
+    const written = steps.filter(({ version }) => version.value !== null);
+    if (written.length === 0) return;
+    for (const step of written) {
+      if (!restoresEarlier(reader, step)) return;
+      yield 8;
+    }
+  }
+  throw wireError(
+    'REVISION_MISMATCH',
+    `the last change, revision ${revision}, took back an earlier one; nothing was undone. To bring back what it replaced, add --revision ${revision}`,
+  );
+}
+
+const restoresEarlier = ({ configHistory }: StateReader, { version: { key, value, modRevision } }: Step): boolean =>
+  configHistory.versions(key).some((each) => each.modRevision < modRevision && isSame(each.value, value));
+
 /** The revision of the sync whose value this step has replaced with an earlier one. */
 function syncTakenBack(reader: StateReader, step: Step): number | undefined {
-  const { key, value, comment, modRevision } = step.version;
+  const { value, comment } = step.version;
   const previous = stepBefore(reader, step)?.version;
   if (previous === undefined || isSyncComment(comment) || !isSyncComment(previous.comment)) return undefined;
-  const isEarlier =
-    value === null ||
-    reader.configHistory.versions(key).some((each) => each.modRevision < modRevision && isSame(each.value, value));
-  return isEarlier ? previous.modRevision : undefined;
+  return value === null || restoresEarlier(reader, step) ? previous.modRevision : undefined;
 }
 
 /** A setting that has the step's value again counts as unchanged, whatever was written in between. */

@@ -1,36 +1,40 @@
-// Names what stays of a commit of several files when one namespace goes back. These are notes, so a strict write still passes.
-import { warned, type ConfigDiffResult, type ConfigNote, type RequestOf } from '@latchkey/contracts';
+// Refuses to take back only a part of a commit of several files: services would get a state that no commit had.
+import type { ConfigNote, RequestOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import {
-  isSyncComment,
-  key as toKey,
-  prefixRange,
-  type Key,
-  type StateReader,
-  type SyncRecord,
-} from '@latchkey/state-machine';
+import { key as toKey, prefixRange, type Key, type StateReader, type SyncRecord } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { keysWithHistory } from '../../kv/pages.js';
 import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { wireError, type WireError } from '../../wire/wire-error.js';
 import { settingKey } from '../config-command.js';
 import { isSame } from '../sync/json-values.js';
 import { lastStep } from './past-change.js';
-import { mayHaveForgotten, resumedAt, syncRuns, type SyncRun } from './sync-steps.js';
+import { resumedAt, syncRuns, type SyncRun } from './sync-steps.js';
 
 const MAX_NAMED = 20;
 const MAX_NOTES = 10;
 
 export const noteOf = (message: string): ConfigNote => ({ code: 'PART_OF_COMMIT', keys: [], message });
 
-/** @param revisions the changes that are taken back in this namespace */
-export function* restOfCommits(
+/** The error of an undo or a rollback that `partial` would let through. */
+export const halfDone = (problem: string): WireError =>
+  wireError(
+    'REVISION_MISMATCH',
+    `nothing was changed: ${problem}. If only this part is meant, add --partial (partial: true)`,
+    {
+      reason: 'partial',
+    },
+  );
+
+/** @param revisions the changes that are taken back in this namespace @throws WireError */
+export function* refuseHalfCommit(
   reader: StateReader,
-  namespace: string,
+  { namespace, partial }: { readonly namespace: string; readonly partial?: boolean },
   revisions: ReadonlySet<number>,
   may: Guard['may'],
-): Steps<readonly ConfigNote[]> {
+): Steps {
   const own = settingKey(namespace);
-  if (revisions.size === 0 || !reader.syncRecords.has(own)) return [];
+  if (partial === true || revisions.size === 0 || !reader.syncRecords.has(own)) return;
   const runs = yield* syncRuns(reader);
   /** For each revision of those commits, the first of the same commit that is taken back. */
   const commits = new Map<number, number>();
@@ -52,18 +56,13 @@ export function* restOfCommits(
     revision === first
       ? `To undo all of it: latchkey config undo ${namespace} --revision ${revision} --all`
       : `To take each back as far: latchkey config rollback <namespace> --to ${(runs.get(first)?.[0]?.revision ?? first) - 1}`;
-  const notes = [...staying]
-    .sort(([one], [other]) => other - one)
-    .slice(0, MAX_NOTES)
-    .map(([revision, prefixes]) =>
-      noteOf(
-        `${runs.has(revision) ? 'the sync of ' : ''}revision ${revision} also changed ${named([...prefixes], may, runs.get(revision))}, and that part stays. ${adviceFor(revision)}`,
-      ),
+  const [revision, prefixes] = [...staying].sort(([one], [other]) => other - one)[0] ?? [];
+  if (revision !== undefined && prefixes !== undefined)
+    throw halfDone(
+      `${runs.has(revision) ? 'the sync of ' : ''}revision ${revision} also changed ${named([...prefixes], may, runs.get(revision))}. ${adviceFor(revision)}`,
     );
-  return [
-    ...notes,
-    ...(yield* unjoinedSteps(reader, { namespace, revision: first, isJoint: staying.has(first) }, may)),
-  ];
+  const [unjoined] = yield* unjoinedSteps(reader, first, may);
+  if (unjoined !== undefined) throw halfDone(unjoined.message);
 }
 
 /**
@@ -85,78 +84,40 @@ function stayingRevision(
   return isBack ? 0 : (steps.at(-1)?.version.modRevision ?? 0);
 }
 
-/** Adds those notes to the result of a rollback. */
-export function* withRestOfCommits(
+/** The same for a rollback that changes these keys. @throws WireError */
+export function* refuseHalfRollback(
   reader: StateReader,
-  { namespace, toRevision }: RequestOf<'configRollback'>,
-  result: ConfigDiffResult,
+  request: RequestOf<'configRollback'>,
+  changes: readonly { readonly key: string }[],
   may: Guard['may'],
-): Steps<ConfigDiffResult> {
+): Steps {
+  const { namespace, toRevision } = request;
   const revisions = new Set<number>();
-  for (const { key } of result.changes) {
+  for (const { key } of changes) {
     for (const { modRevision } of reader.configHistory.versions(toKey(settingKey(namespace, key))))
       if (modRevision > toRevision) revisions.add(modRevision);
     yield 4;
   }
-  const rest = yield* restOfCommits(reader, namespace, revisions, may);
-  return { ...result, ...warned([], [...(result.notes ?? []), ...rest]) };
+  yield* refuseHalfCommit(reader, request, revisions, may);
 }
 
-/** `isJoint`: it has changed several namespaces. */
-type Change = { readonly namespace: string; readonly revision: number; readonly isJoint: boolean };
-
 /** Notes on what may be of the same commit, although no record says so. An undo of all leaves it. */
-export function* unjoinedSteps(reader: StateReader, change: Change, may: Guard['may']): Steps<readonly ConfigNote[]> {
-  const { revision, isJoint } = change;
+export function* unjoinedSteps(reader: StateReader, revision: number, may: Guard['may']): Steps<readonly ConfigNote[]> {
   const runs = yield* syncRuns(reader);
   const own = runs.get(revision);
   const advice = 'If that was the same commit, undo it too, with its --revision and --all';
   const messages: string[] = [];
   for (const run of new Set(runs.values())) {
     const resumed = yield* resumedAt(reader, run);
-    if (resumed === Infinity) messages.push(...unfinished(reader, run, change, may));
-    else if (run === own)
+    if (resumed === Infinity) continue;
+    if (run === own)
       messages.push(
         `this sync stopped before ${named([run.at(-1)?.next ?? ''], may)}, which another wrote at revision ${resumed}. ${advice}`,
       );
     else if (resumed === revision || own?.some((step) => step.revision === resumed) === true)
       messages.push(`an earlier sync stopped after it wrote ${stepsText(run, may)}. ${advice}`);
   }
-  if (own === undefined && !isJoint && (yield* mayBeStep(reader, change)))
-    messages.push(
-      `if revision ${revision} is from a sync with --rollout, the cluster has no record of the other steps. Revert the commit, or undo each revision that the sync's output lists`,
-    );
   return messages.slice(0, MAX_NOTES).map(noteOf);
-}
-
-/** A sync that still runs, or that has stopped and is the latest, has stored only a part of its commit. */
-function unfinished(reader: StateReader, run: SyncRun, { namespace, revision }: Change, may: Guard['may']): string[] {
-  const last = run.at(-1);
-  if (!last?.next || reader.syncRecords.get(last.prefix)?.head.revision !== last.revision) return [];
-  if (run.some((step) => step.revision === revision))
-    return [
-      `this sync has not written ${named([last.next], may)}. If it still runs, stop it, or it will store that part`,
-    ];
-  return last.next === settingKey(namespace) && last.revision > revision
-    ? [`a later sync has written ${stepsText(run, may)}, and that part stays. It has not written ${namespace}`]
-    : [];
-}
-
-/** Latchkey 0.6 records no steps, so this goes by the roll-out, while that is still listed. */
-function* mayBeStep(reader: StateReader, { namespace, revision }: Change): Steps<boolean> {
-  const { syncRecords, rollouts } = reader;
-  const prefix = settingKey(namespace);
-  const own = syncRecords.get(prefix);
-  if (mayHaveForgotten(reader, prefix, revision)) return true;
-  const rollout = [...rollouts.all.values()].find((each) => each.revision === revision);
-  const isPossible = rollout
-    ? rollout.plan.stages.length > 0 && isSyncComment(rollout.comment)
-    : own?.head.revision === revision;
-  if (own === undefined || !isPossible) return false;
-  const sources = yield* sourcesOf(own);
-  for (const [other, record] of syncRecords)
-    if (other !== prefix && (yield* sourcesOf(record)).some((each) => sources.includes(each))) return true;
-  return false;
 }
 
 export function* sourcesOf({ claims }: SyncRecord): Steps<readonly string[]> {

@@ -98,8 +98,7 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
   checkSize(command);
   const changedSince = (): Step | undefined =>
     all.flatMap(({ open }) => open).find((step) => hasChangedSince(reader, step));
-  const change = { namespace: request.namespace, revision: undone.revision, isJoint: all.length > 1 };
-  const unjoined = await scheduler.run(unjoinedSteps(reader, change, call.guard.may));
+  const unjoined = await scheduler.run(unjoinedSteps(reader, undone.revision, call.guard.may));
   const effects = await scheduler.run(unseenEffects(reader, all, undone.revision, call));
   const notes = (): readonly ConfigNote[] =>
     all.some(({ changes }) => changes.length > 0)

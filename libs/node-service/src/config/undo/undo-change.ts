@@ -5,12 +5,13 @@ import { undoable } from '../../secrets/past-secrets.js';
 import { WireError } from '../../wire/wire-error.js';
 import type { ConfigParts } from '../config-parts.js';
 import { applyPlan } from '../planner/planned-change.js';
+import { authorOf } from '../planner/replaced-values.js';
 import { withinNamespace } from '../schema-checker.js';
 import type { Snapshot } from '../snapshots.js';
-import { undoComment } from './earlier-undos.js';
+import { refuseSecondUndo, undoComment } from './earlier-undos.js';
 import { hiddenEdits } from './hidden-edits.js';
 import { hasChangedSince, overtaken, recordedChange, stepsOfChange, targetOf, type Step } from './past-change.js';
-import { restOfCommits } from './rest-of-commit.js';
+import { refuseHalfCommit } from './rest-of-commit.js';
 
 /**
  * Restores what one change replaced. The state machine checks that those settings are unchanged, so a concurrent write is never lost,
@@ -29,6 +30,9 @@ export async function undoChange(
   const ifRevisions = new Map(steps.map(({ version, ifRevision }) => [withinNamespace(version.key), ifRevision]));
   const changedSince = (): Step | undefined => steps.find((step) => hasChangedSince(reader, step));
   if (request.dryRun === true && changedSince() !== undefined) throw overtaken(undone, changedSince());
+  if (request.revision === undefined)
+    await schedulerOf(clock).run(refuseSecondUndo(reader, steps, undone, authorOf(parts, request, call)));
+  await schedulerOf(clock).run(refuseHalfCommit(reader, request, new Set([undone.revision]), call.guard.may));
   try {
     const planned = {
       ...request,
@@ -44,12 +48,9 @@ export async function undoChange(
       names: (key: string) => ifRevisions.has(key),
     };
     const result = await applyPlan(parts, plan);
-    const rest = await schedulerOf(clock).run(
-      restOfCommits(reader, request.namespace, new Set([undone.revision]), call.guard.may),
-    );
     const undo = { namespace: request.namespace, revision: undone.revision, changes: result.changes };
     const hidden = await schedulerOf(clock).run(hiddenEdits(reader, undo, call.guard.may));
-    return { ...result, ...warned([], [...(result.notes ?? []), ...hidden, ...rest]), undone };
+    return { ...result, ...warned([], [...(result.notes ?? []), ...hidden]), undone };
   } catch (error) {
     throw error instanceof WireError && error.body.code === 'REVISION_MISMATCH'
       ? overtaken(undone, changedSince())
