@@ -82,6 +82,10 @@ export function drawIntent(context: IntentContext): Intent {
     const isNamed = ['set', 'delete', 'apply'].includes(intent.kind);
     const changed = [...changesOf(settings, intent.writes).keys()];
     const isNearSecret = hasHadSecret && !isNamed && changed.some((key) => isWithin(key, 'db'));
+    // The rollback of a name that never had a setting is refused.
+    const isKnown = (past: (typeof history)[number]): boolean =>
+      intent.kind === 'rollback' ? [...intent.writes.keys()].some((key) => past.settings.has(key)) : past.settings.size > 0;
+    if (intent.kind.startsWith('rollback') && !history.some(isKnown)) continue;
     if (!isNearSecret && intent.placeholders.every((key) => settings.has(key))) return intent;
   }
 }
