@@ -84,7 +84,9 @@ export function drawIntent(context: IntentContext): Intent {
     const isNearSecret = hasHadSecret && !isNamed && changed.some((key) => isWithin(key, 'db'));
     // The rollback of a name that never had a setting is refused.
     const isKnown = (past: (typeof history)[number]): boolean =>
-      intent.kind === 'rollback' ? [...intent.writes.keys()].some((key) => past.settings.has(key)) : past.settings.size > 0;
+      intent.kind === 'rollback'
+        ? [...intent.writes.keys()].some((key) => past.settings.has(key))
+        : past.settings.size > 0;
     if (intent.kind.startsWith('rollback') && !history.some(isKnown)) continue;
     if (!isNearSecret && intent.placeholders.every((key) => settings.has(key))) return intent;
   }
