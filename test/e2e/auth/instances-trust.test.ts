@@ -53,7 +53,7 @@ async function textsFor(config: ConfigClient): Promise<string> {
   const plan = await config.plan(max(2), PATIENT);
   const check = await config.rollout(max(2), { stages: [], ...PATIENT });
   const abort = await check.done().catch(String);
-  const { revision } = await config.set('limits/max', 2);
+  const { revision } = await config.set('limits/max', 2, { force: true });
   const wait = await config.waitForInstances(revision, PATIENT).catch(String);
   const texts = [plan, abort, wait, await config.status(), await config.rollouts()].map((each) => JSON.stringify(each));
   await config.waitForInstances((await config.set('limits/max', 1)).revision, PATIENT);

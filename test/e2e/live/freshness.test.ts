@@ -60,8 +60,8 @@ async function play(steps: readonly Step[]): Promise<void> {
     await cluster.advanceTime(1);
     stored = { none: stored, delete: {}, set: { max: index }, invalid: { max: -1 } }[write];
     history.push({ value: stored, fromMs: time.nowMs() });
-    if (write === 'delete') await config.delete('max');
-    else if (write !== 'none') await config.set('max', stored['max']);
+    if (write === 'delete') await config.delete('max', { force: true });
+    else if (write !== 'none') await config.set('max', stored['max'], { force: true });
     for (let ms = 0; ms < durationMs; ms += SAMPLE_MS) await cluster.advanceTime(SAMPLE_MS).then(check);
     if (reader.isPaused && durationMs >= PAUSE_MS) pauseEndMs = time.nowMs();
   }
@@ -122,7 +122,7 @@ it('the last-known-good file keeps the age of a value that arrived late', async 
   await reader.client.config('app').live('', { lastKnownGoodFile });
   await cluster.advanceTime(100);
   reader.become('frozen');
-  await config.set('max', 1);
+  await config.set('max', 1, { force: true });
   await cluster.advanceTime(30_000);
   reader.become('healthy');
   await Promise.resolve().then(() => reader.become('silent'));

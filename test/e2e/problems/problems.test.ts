@@ -100,18 +100,26 @@ it('says that the list is incomplete without a leader, and does not exit with 0'
   expect(await countsOf(cluster.url('n1'))).toEqual({ lock: 0, setting: 0, job: 0, partitions: 0 });
 });
 
-it('warns a terminal of a rejected write, and leaves a pipe alone', { tags: ['linux', 'script'] }, async () => {
-  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
-  const { endpoints } = cluster;
-  await billing(endpoints);
-  const shell = (command: string, pty: boolean): Promise<object> => startShell(command, { pty, endpoints }).ended;
-  const quiet = { code: 0, output: expect.not.stringContaining('reject') };
-  const warned = { code: 0, output: expect.stringMatching(/reject it.*must not be negative.*config undo billing/s) };
-  expect(await shell(`${LATCHKEY} config set billing/limit 7`, true)).toEqual(quiet);
-  expect(await shell(`${LATCHKEY} config set billing/limit -- -1`, false)).toEqual(quiet);
-  // A stall can outlast the moment for which the command waits.
-  let limit = -1;
-  await expect.poll(() => shell(`${LATCHKEY} config set billing/limit -- ${--limit}`, true)).toEqual(warned);
-  const importing = (): string => `echo '{"limit":${--limit}}' | ${LATCHKEY} config import billing - --format json`;
-  await expect.poll(() => shell(importing(), true)).toEqual(warned);
-});
+it(
+  'warns a terminal of a forced write that is rejected, and leaves a pipe alone',
+  { tags: ['linux', 'script'] },
+  async () => {
+    await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+    const { endpoints } = cluster;
+    await billing(endpoints);
+    const shell = (command: string, pty: boolean): Promise<object> => startShell(command, { pty, endpoints }).ended;
+    const quiet = { code: 0, output: expect.not.stringContaining('reject') };
+    const warned = {
+      code: 0,
+      output: expect.stringMatching(/reject the settings.*must not be negative.*config undo billing/s),
+    };
+    expect(await shell(`${LATCHKEY} config set billing/limit 7`, true)).toEqual(quiet);
+    expect(await shell(`${LATCHKEY} config set billing/limit --force -- -1`, false)).toEqual(quiet);
+    // A stall can outlast the moment for which the command waits.
+    let limit = -1;
+    await expect.poll(() => shell(`${LATCHKEY} config set billing/limit --force -- ${--limit}`, true)).toEqual(warned);
+    const importing = (): string =>
+      `echo '{"limit":${--limit}}' | ${LATCHKEY} config import billing - --format json --force`;
+    await expect.poll(() => shell(importing(), true)).toEqual(warned);
+  },
+);
