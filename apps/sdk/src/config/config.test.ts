@@ -222,18 +222,6 @@ describe('live config', () => {
     live.close();
   });
 
-  it('asks a node that has no reports only once, and the next node again', async () => {
-    const { world, config } = await payments();
-    const live = await world.finish(config.live<{ max?: number }>('limits'));
-    await world.finish(config.set('limits/max', 1));
-    await world.clock.advance(TOO_MANY_WATCHES_PAUSE_MS);
-    expect([live.value, world.cluster.arrivals('configReport').length]).toEqual([{ max: 1 }, 1]);
-    world.cluster.kill(NODE_1);
-    await world.clock.advance(TOO_MANY_WATCHES_PAUSE_MS);
-    expect(world.cluster.arrivals('configReport')).toHaveLength(2);
-    live.close();
-  });
-
   it('says that it has no watch while a node serves no more of them, and follows again when it does', async () => {
     const { world, config } = await payments();
     world.cluster.node(NODE_1).refuse = ({ op }) => (op === 'watch' ? refusal('TOO_MANY') : null);

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import type { CronContext, LockContext } from '../index.js';
 import { at, CronFleet } from '../test-support/cron-fleet.js';
+import { endAbruptly } from '../test-support/end-abruptly.js';
 
 let fleet: CronFleet;
 beforeEach(async () => {
@@ -15,7 +16,10 @@ describe('a deploy', () => {
   const endings = {
     'closes the pool under the run': () => stop().then(() => fleet.finish('the pool is closed')),
     'kills the stopping process': () => stop().then(() => fleet.cluster.expireSession(fleet.last.client)),
-    'only closes the client': () => fleet.last.client.close(),
+    'closes the client, and exits under the run': () => {
+      void fleet.last.client.close();
+      return fleet.pass(10).then(() => endAbruptly(fleet.last.client));
+    },
   };
 
   it.each(Object.entries(endings))('that %s uses up no attempt', async (_, end) => {

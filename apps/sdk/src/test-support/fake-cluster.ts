@@ -187,8 +187,8 @@ export class FakeCluster implements Connector {
         // Asked only for a sign of life.
         return { result: {} };
       case 'configReport':
-        // A refusal keeps the client from repeating its report.
-        return { error: refusal('INVALID_ARGUMENT', { field: 'op' }) };
+      case 'configReportEnd':
+        return { result: { revision } };
       default:
         return { error: refusal('INTERNAL') };
     }

@@ -22,10 +22,11 @@ describe('the history of a cluster', () => {
     const live = await world.finish(client.config('app').live(''));
     world.blackhole();
     world.cluster.store.records.clear();
+    world.cluster.store.put('config/app/new', Buffer.from('2'));
     for (const id of ['a', 'b']) core.watches.history.announced(id);
     await world.clock.advance(1_000);
     world.heal();
     await world.clock.advance(3_000);
-    expect(live.value).toEqual({});
+    expect(live.value).toEqual({ new: 2 });
   });
 });

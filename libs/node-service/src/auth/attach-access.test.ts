@@ -1,4 +1,4 @@
-import { BEHAVIOURS, CLUSTER_IDENTITY, leaseNeed, type AuthReader, type Command } from '@latchkey/state-machine';
+import { CLUSTER_IDENTITY, leaseNeed, type AuthReader, type Command } from '@latchkey/state-machine';
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { grant, lease, put } from '../../../state-machine/src/test-support/commands.js';
@@ -80,10 +80,8 @@ it('refuses a lease without an owner to an identity that could not write its key
   expect(node.serving.readBarrier).toHaveBeenCalledOnce();
 });
 
-it('attaches a credential to commands from the cluster version that knows them', () => {
-  const { access, log } = setUp();
-  expect(access.originOf(APP)).toEqual({ type: 'none' });
-  log.apply([{ type: 'clusterUpdate', version: BEHAVIOURS.clusterVersion, quotaBytes: 0 }]);
+it('attaches a credential to commands', () => {
+  const { access } = setUp();
   expect(access.originOf(APP)).toEqual({ type: 'none', ...APP });
 });
 

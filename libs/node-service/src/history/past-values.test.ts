@@ -75,8 +75,9 @@ describe('values of the past', () => {
 
   it('that are compacted during a history read, which names no revision, make the caller retry', async () => {
     const { log, past } = world();
-    // A history read uses only these two parts.
-    const history = () => readHistory({ reader: log.machine, past } as unknown as HandlerParts, { key: 'a' });
+    // A history read uses only these parts.
+    const parts = { reader: log.machine, past, config: { reader: log.machine } };
+    const history = () => readHistory(parts as unknown as HandlerParts, { key: 'a' });
     for (let count = 0; count < 3; count += 1) log.put('a');
     log.save();
     const asked = history();

@@ -29,8 +29,9 @@ function setUp() {
     admit: vi.fn((): Promise<ErrorBody | null> | null => null),
     requestDenial: vi.fn((): ErrorBody | null => null),
   };
-  const past = new PastValues({ reader: log.machine, readRows: log.readRows, onCorrupt: () => undefined });
-  const requests = new ReadRequests({ reader: log.machine, clock, past, readBarrier, access } as never);
+  const reader = log.machine;
+  const past = new PastValues({ reader, readRows: log.readRows, onCorrupt: () => undefined });
+  const requests = new ReadRequests({ reader, clock, past, readBarrier, access, config: { reader } } as never);
   const responses: string[] = [];
   const unread = { refusal: null as WireError | null, assertRoom: vi.fn<() => void>() };
   const sink: ReadSink = {

@@ -271,8 +271,8 @@ describe('a sync and hand edits', () => {
   it('is not refused for an edit that was hidden already', async () => {
     const folder = { base: { host: 1, user: 1 }, app: { user: 1 } };
     const site = await Site.synced(folder);
-    await site.serve(1, 'base', 'app');
     await site.edit('base/user', 9);
+    await site.serve(1, 'base', 'app');
     const changed = { ...folder, base: { host: 2, user: 1 } };
     expect((await site.plan(changed)).hidden).toMatchObject([{ kind: 'edit', by: [] }]);
     await site.sync(changed);
