@@ -58,6 +58,8 @@ describe('a live object', () => {
     const lastKnownGoodFile = join(folder, `${name}.json`);
     const live = await configOf(client).live('switches', { lastKnownGoodFile });
     live.on('error', () => undefined);
+    // These nodes announce no history id, so the client needs an open watch to see the revision fall.
+    await site.clock.advance(100);
     await site.restart({ isEmpty: true });
     const restarted = await configOf(await site.connect()).live('switches', { lastKnownGoodFile });
     restarted.on('error', () => undefined);
