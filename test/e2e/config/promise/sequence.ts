@@ -76,6 +76,7 @@ async function finish(world: World): Promise<void> {
 async function reimport(world: World, namespace: Namespace): Promise<void> {
   const author = await drawAuthor(world, namespace);
   const file = await author.told(author.latchkey.config(namespace).export());
+  if (file instanceof LatchkeyError && file.code === 'NOT_FOUND' && world.store[namespace].size === 0) return;
   if (file instanceof LatchkeyError) throw file;
   world.files.push(file);
   world.count('export');
