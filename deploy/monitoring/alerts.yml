@@ -120,7 +120,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.job }} refuses new data and locks'
+          summary: '{{ $labels.job }} refuses new data'
           description: Delete keys or raise LATCHKEY_QUOTA_BYTES.
 
       - alert: LatchkeyVersionSkew

@@ -181,7 +181,7 @@ export function clusterProblemsOf(
   { isOverQuota = false, instances = [] }: GroupOptions,
 ): readonly string[] {
   return [
-    isOverQuota && 'the cluster is over its quota, so no partition moves and no job starts',
+    isOverQuota && 'the cluster is over its quota, so jobs may not start and partitions may not move',
     ...instances
       .filter(({ lease, labels }) => members.has(lease) && STALLED_LABEL in labels)
       .map(

@@ -13,7 +13,7 @@ afterAll(() => node.stop());
 
 async function start() {
   const client = await connect({ endpoints: [node.url] });
-  const makeRoom = () => client.kv.delete({ prefix: 'filler/' });
+  const makeRoom = () => Promise.all(['filler/', 'once/filler/'].map((prefix) => client.kv.delete({ prefix })));
   onTestFinished(() => makeRoom().then(() => client.close()));
   const fill = async (): Promise<string> => {
     for (let index = 0; ; index += 1) {
@@ -21,14 +21,41 @@ async function start() {
       if (error.code === 'QUOTA_EXCEEDED') return 'done';
     }
   };
-  return { client, fill, makeRoom, warn: vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined) };
+  /** Also uses up the margin for records, as the results of many runs could. */
+  const overfill = async (): Promise<string> => {
+    const keys = [0, 1, 2, 3].map((index) => `once/filler/${index}`);
+    for (const key of keys) await client.lock(key).acquire();
+    await fill();
+    for (const key of keys) await client.kv.put(key, 'x'.repeat(QUOTA_BYTES / 2));
+    return 'done';
+  };
+  return {
+    client,
+    fill,
+    overfill,
+    makeRoom,
+    warn: vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined),
+  };
 }
 
+it('a runOnce that fills the quota is recorded, the next does not run, and locks and elections go on', async () => {
+  const { client, fill } = await start();
+  expect(await client.runOnce('filling', fill)).toBe('done');
+  await using other = await connect({ endpoints: [node.url] });
+  const work = vi.fn<() => void>();
+  expect(await other.runOnce('filling', work)).toBe('done');
+  await expect(other.runOnce('next', work)).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' });
+  expect(work).not.toHaveBeenCalled();
+  await using _lock = await other.lock('invoices').acquire();
+  await using _leadership = await other.election('relay').campaign('here');
+  expect((await client.lock('invoices').inspect()).holders[0]?.instance).toMatchObject({ pid: process.pid });
+});
+
 it('runOnce keeps its lock until there is room for the record, so that no waiter repeats the work', async () => {
-  const { client, fill, makeRoom, warn } = await start();
+  const { client, overfill, makeRoom, warn } = await start();
   const work = vi.fn(async () => {
     await expect.poll(async () => (await client.lock('once/kept').inspect()).queue).toHaveLength(1);
-    return fill();
+    return overfill();
   });
   await using other = await connect({ endpoints: [node.url] });
   const calls = Promise.all([client, other].map((each) => each.runOnce('kept', work)));
@@ -39,9 +66,9 @@ it('runOnce keeps its lock until there is room for the record, so that no waiter
 });
 
 it('runOnce says that the work is done when its signal ends that wait', async () => {
-  const { client, fill } = await start();
+  const { client, overfill } = await start();
   const stop = new AbortController();
-  const call = client.runOnce('stopped', () => fill().then(() => stop.abort()), { signal: stop.signal });
+  const call = client.runOnce('stopped', () => overfill().then(() => stop.abort()), { signal: stop.signal });
   await expect(call).rejects.toMatchObject({
     code: 'QUOTA_EXCEEDED',
     message: expect.stringContaining('once/stopped has run'),
@@ -50,14 +77,14 @@ it('runOnce says that the work is done when its signal ends that wait', async ()
 });
 
 it('latchkey once says that the command has run, and waits for room', { tags: ['linux', 'script'] }, async () => {
-  const { client, fill, makeRoom } = await start();
-  const script = `echo started; until ${LATCHKEY} kv get filler/3 >/dev/null 2>&1; do sleep 0.1; done`;
+  const { client, overfill, makeRoom } = await start();
+  const script = `echo started; until ${LATCHKEY} kv get once/filler/3 >/dev/null 2>&1; do sleep 0.1; done`;
   const shell = startShell(`exec ${LATCHKEY} once command -- sh -c '${script}' 2>&1`, {
     pty: false,
     endpoints: [node.url],
   });
   await shell.shows(/started/);
-  await fill();
+  await overfill();
   await shell.shows(/once\/command has run/);
   await makeRoom();
   expect(await shell.ended).toMatchObject({ code: 0 });

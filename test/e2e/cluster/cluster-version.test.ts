@@ -1,11 +1,12 @@
 import { nodeId } from '@latchkey/raft';
-import { encodeCommandBatch, StateMachine, versionOfBatch } from '@latchkey/state-machine';
+import { CURRENT_BEHAVIOUR, encodeCommandBatch, StateMachine, versionOfBatch } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { ServiceCluster } from '../../support/service-cluster.js';
 
 /** The tests lower the floor, to have a version above it that real commands need. */
 const FLOOR = { minClusterVersion: 8 } as const;
 const HELD = { maxClusterVersion: 8 };
+const NEWEST = [CURRENT_BEHAVIOUR, CURRENT_BEHAVIOUR, CURRENT_BEHAVIOUR];
 
 const versions = (nodes: ServiceCluster): number[] => nodes.all.map(({ status }) => status.status().clusterVersion);
 const useFeature = (nodes: ServiceCluster): Promise<void> =>
@@ -24,7 +25,7 @@ describe('a cluster version above the floor', () => {
     nodes.network.loses = () => false;
     await useFeature(nodes);
     await nodes.clock.advance(200);
-    expect(versions(nodes)).toEqual([9, 9, 9]);
+    expect(versions(nodes)).toEqual(NEWEST);
   });
 
   it('waits for a member that holds it back, and the refusal names that member', async () => {
@@ -37,7 +38,7 @@ describe('a cluster version above the floor', () => {
     expect(nodes.at('n1').node.state.reader.quotaBytes).toBe(7_000);
     await nodes.restart('n3');
     await nodes.clock.advance(3_000);
-    expect(versions(nodes)).toEqual([9, 9, 9]);
+    expect(versions(nodes)).toEqual(NEWEST);
   });
 
   it('gates a command that needs it, and no other', async () => {
@@ -70,11 +71,11 @@ describe('a cluster version above the floor', () => {
     const nodes = await new ServiceCluster(FLOOR, 'manual').start();
     await useFeature(nodes);
     await nodes.start(() => HELD);
-    expect(versions(nodes)).toEqual([9, 9, 9]);
+    expect(versions(nodes)).toEqual(NEWEST);
   });
 
   it('stops a build that does not support it', () => {
-    const commands = [{ type: 'clusterUpdate', version: 10, quotaBytes: 0 } as const];
+    const commands = [{ type: 'clusterUpdate', version: CURRENT_BEHAVIOUR + 1, quotaBytes: 0 } as const];
     const entry = { index: 1, term: 1, proposedAtMs: 0 };
     expect(() => new StateMachine().applyBatch({ origin: { type: 'none' }, commands }, entry)).toThrow(
       'upgrade Latchkey',

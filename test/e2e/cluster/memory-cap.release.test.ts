@@ -35,7 +35,7 @@ describe('a node with 1 GiB of memory and default settings', () => {
     await cluster.leader();
     await using operator = await connect({ endpoints: cluster.endpoints, ...PATIENT });
     expect(await operator.kv.get('big/0')).not.toBeNull();
-    await expect(operator.lock('other').acquire()).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' });
+    await (await operator.lock('other').acquire()).release();
     expect((await runCli(cluster.endpoints, ['status'])).stderr).toContain('Quota exceeded');
     await lock.release();
 

@@ -17,6 +17,7 @@ const LAST_FORMAT_WITHOUT: Readonly<Record<Behaviour, number>> = {
   [BEHAVIOURS.plans]: 12,
   [BEHAVIOURS.sources]: 13,
   [BEHAVIOURS.jumps]: 14,
+  [BEHAVIOURS.release2]: 15,
 };
 
 describe('node that is started with an older build', () => {

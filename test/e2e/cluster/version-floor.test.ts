@@ -86,7 +86,7 @@ describe('a node below the floor names the cause and the step', () => {
     await expectRefusals(nodes, 'n3', 'LATCHKEY_MAX_CLUSTER_VERSION holds it back on n1, n2');
     for (const id of ['n1', 'n2']) await nodes.restart(id);
     await nodes.clock.advance(5_000);
-    expect(nodes.at('n3').status.status()).toMatchObject({ clusterVersion: 9, warnings: [] });
+    expect(nodes.at('n3').status.status()).toMatchObject({ clusterVersion: 10, warnings: [] });
     expect(await nodes.codes('n3', ANONYMOUS, PUT)).toEqual(['ok']);
   });
 

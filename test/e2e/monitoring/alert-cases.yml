@@ -204,7 +204,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: latchkey-bad }
             exp_annotations:
-              summary: latchkey-bad refuses new data and locks
+              summary: latchkey-bad refuses new data
               description: Delete keys or raise LATCHKEY_QUOTA_BYTES.
 
   - interval: 1m

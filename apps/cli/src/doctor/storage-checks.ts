@@ -105,8 +105,6 @@ export function checkQuota({ newest }: Evidence): Finding[] {
   const action =
     'Delete keys, run "latchkey config purge" on a namespace, or raise LATCHKEY_QUOTA_BYTES on every node.';
   return [
-    quota.state === 'exceeded'
-      ? error([], `${used}, so new data and locks are refused`, action)
-      : warning([], used, action),
+    quota.state === 'exceeded' ? error([], `${used}, so new data is refused`, action) : warning([], used, action),
   ];
 }

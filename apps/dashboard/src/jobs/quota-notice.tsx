@@ -5,7 +5,7 @@ import { useIsOverQuota } from './job-queries.js';
 export function QuotaNotice(): ReactNode {
   return (
     useIsOverQuota() && (
-      <Notice tone="bad" title="The cluster is over its quota, so no partition moves and no job starts" />
+      <Notice tone="bad" title="The cluster is over its quota, so jobs may not start and partitions may not move" />
     )
   );
 }

@@ -8,7 +8,7 @@ import type { DeleteOutcome, PutOutcome, RangeOutcome, Refusal } from '../outcom
 import { ReadBudget } from './read-budget.js';
 import { refusal } from '../refusal.js';
 import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
-import { growsData, isOverQuota } from '../cluster/quota.js';
+import { isOverQuota, lacksRoomFor } from '../cluster/quota.js';
 import { Unfinished, type Work } from './steps.js';
 
 /** A range deletion fetches this many keys at a time, so that it never builds a list of the whole range. */
@@ -18,7 +18,7 @@ const KEYS_PER_PAGE = 256;
 export function executePut(context: ApplyContext, operation: PutOperation): Work<PutOutcome | Refusal> {
   const refused = refusePut(context.state, operation);
   if (refused !== null) return refused;
-  if (isOverQuota(context.state) && growsData(context.state, [operation])) return refusal('QUOTA_EXCEEDED');
+  if (isOverQuota(context.state) && lacksRoomFor(context, [operation])) return refusal('QUOTA_EXCEEDED');
   return committed(context, put(context, operation));
 }
 

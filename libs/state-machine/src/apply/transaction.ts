@@ -10,7 +10,7 @@ import { ReadBudget } from './read-budget.js';
 import { refusal } from '../refusal.js';
 import { refuseShape } from './transaction-shape.js';
 import { leaseAfterPut, refuseDelete, refusePut } from './write-guards.js';
-import { growsData, isOverQuota } from '../cluster/quota.js';
+import { isOverQuota, lacksRoomFor } from '../cluster/quota.js';
 import { Unfinished, type Work } from './steps.js';
 
 /** The chosen branch of a transaction, with its nested transactions resolved too. */
@@ -33,7 +33,7 @@ export function executeTransaction(
   if (budget.isExceeded) return refusal('TOO_LARGE');
   const refused = refuseSteps(context.state, branch, new Set());
   if (refused !== null) return refused;
-  if (isOverQuota(context.state) && growsData(context.state, writesOf(branch))) return refusal('QUOTA_EXCEEDED');
+  if (isOverQuota(context.state) && lacksRoomFor(context, writesOf(branch))) return refusal('QUOTA_EXCEEDED');
   return new Unfinished(run(context, branch)).map((outcome) => committed(context, outcome));
 }
 

@@ -1,7 +1,7 @@
 import type { ApplyContext } from '../apply/apply-context.js';
 import { leaseNeed } from '../auth/needs.js';
 import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
-import { isOverQuota } from '../cluster/quota.js';
+import { isOverMargin } from '../cluster/quota.js';
 import type { CommandTable } from '../command-definition.js';
 import type { Outcome } from '../outcomes.js';
 import { refusal } from '../refusal.js';
@@ -23,11 +23,11 @@ export const INSTANCE_COMMANDS: CommandTable<'instanceRegister'> = {
   },
 };
 
-function executeInstanceRegister({ state }: ApplyContext, { leaseId, instance }: InstanceRegisterCommand): Outcome {
-  const { leases, instances, hash, keySpace } = state;
+function executeInstanceRegister(context: ApplyContext, { leaseId, instance }: InstanceRegisterCommand): Outcome {
+  const { leases, instances, hash, keySpace } = context.state;
   if (!leases.has(leaseId)) return refusal('LEASE_NOT_FOUND');
   const grows = instanceBytes(instance) > instanceBytes(instances.get(leaseId));
-  if (grows && isOverQuota(state)) return refusal('QUOTA_EXCEEDED');
+  if (grows && isOverMargin(context, 'records')) return refusal('QUOTA_EXCEEDED');
   instances.set(leaseId, instance);
   for (const text of ['instanceRegistered', leaseId, ...textsOf(instance)]) hash.mixText(text);
   hash.mixNumber(instance.pid);

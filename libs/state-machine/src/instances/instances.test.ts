@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js';
 import type { Command } from '../commands.js';
 import { MAX_ENDED_LEASES } from '../limits.js';
 import { SECTIONS, type StateRow } from '../rows/state-rows.js';
@@ -66,9 +65,10 @@ describe('an instance', () => {
     expect(machine.state.instances.lastKnown(lease(1))).toBeNull();
   });
 
-  it('is refused over the quota, unless it only repeats itself', () => {
+  it('is refused over the quota before cluster version 10, unless it only repeats itself', () => {
     const machine = registered();
-    machine.run(grant(2), { type: 'clusterUpdate', version: CURRENT_BEHAVIOUR, quotaBytes: machine.state.dataBytes });
+    machine.behaviour = 9;
+    machine.run(grant(2), { type: 'clusterUpdate', version: 9, quotaBytes: machine.state.dataBytes });
     expect(machine.do(register(2))).toMatchObject({ code: 'QUOTA_EXCEEDED' });
     expect(machine.do(register(1))).toMatchObject({ type: 'leaseUpdated' });
   });

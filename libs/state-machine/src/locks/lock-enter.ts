@@ -2,7 +2,7 @@ import { commitRevision, type ApplyContext } from '../apply/apply-context.js';
 import { describe, outcomeOf } from './queue-changes.js';
 import type { Work } from '../apply/steps.js';
 import { at } from '../at.js';
-import { isOverQuota } from '../cluster/quota.js';
+import { lacksRoomInQueues } from '../cluster/quota.js';
 import { key, revision, type Key } from '../ids.js';
 import { MAX_KEY_BYTES, MAX_LEASE_TTL_MS, MAX_VALUE_BYTES, MIN_LEASE_TTL_MS } from '../limits.js';
 import type { Outcome } from '../outcomes.js';
@@ -99,8 +99,8 @@ function isSameRequest({ request }: QueueEntry, { names, terms }: EnterCommand):
   return mode === terms.mode && weight === terms.weight && delayMs === terms.delayMs && ttlMs === terms.ttlMs;
 }
 
-function refuseEntry({ state }: ApplyContext, command: EnterCommand): Outcome | null {
-  const { keySpace, queues } = state;
+function refuseEntry(context: ApplyContext, command: EnterCommand): Outcome | null {
+  const { keySpace, queues } = context.state;
   const { leaseId, caller, terms } = command;
   let blocker: QueueEntry | null = null;
   for (const name of command.names) {
@@ -117,5 +117,5 @@ function refuseEntry({ state }: ApplyContext, command: EnterCommand): Outcome | 
     const cycle = findDeadlock(queues, command);
     if (cycle !== null) return { type: 'deadlock', revision: keySpace.revision, cycle };
   }
-  return isOverQuota(state) ? refusal('QUOTA_EXCEEDED') : null;
+  return lacksRoomInQueues(context, 'locks', command.names) ? refusal('QUOTA_EXCEEDED') : null;
 }

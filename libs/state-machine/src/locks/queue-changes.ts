@@ -8,7 +8,7 @@ import type { Outcome, QueueHolder } from '../outcomes.js';
 import { queueKey, type QueueEntryId } from './queue-key.js';
 import { holdIdOf, type QueueEntry } from './queue.js';
 import { refusal } from '../refusal.js';
-import { isOverQuota } from '../cluster/quota.js';
+import { lacksRoomInQueues } from '../cluster/quota.js';
 import { DEFAULT_CALLER } from './command-types.js';
 import { finish, stepsOf, type Work } from '../apply/steps.js';
 
@@ -27,7 +27,7 @@ export function executeQueueEnter(context: ApplyContext, command: CommandOf<'que
   }
   if (entry !== null) return outcomeOf(context, entry);
   if (keySpace.get(queuedKey) !== null) return refusal('QUEUE_PLACE_LOST');
-  if (isOverQuota(context.state)) return refusal('QUOTA_EXCEEDED');
+  if (lacksRoomInQueues(context, space, [name])) return refusal('QUOTA_EXCEEDED');
   queues.expect(null, [{ space, name, leaseId }]);
   keySpace.put(queuedKey, { content: value, leaseId }, context.proposedAtMs);
   finish(commitRevision(context));

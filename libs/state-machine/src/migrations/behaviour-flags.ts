@@ -33,12 +33,14 @@ export const BEHAVIOURS = {
   timedLocks: 9,
   /** Also Latchkey 0.7: the record of which revisions are steps of one sync. */
   syncSteps: 9,
+  /** Latchkey 2.0: locks and elections go on in a margin above the quota. */
+  release2: 10,
 } as const;
 
 export type Behaviour = (typeof BEHAVIOURS)[keyof typeof BEHAVIOURS];
 
 /** The newest behaviour, and cluster version, that this build supports. */
-export const CURRENT_BEHAVIOUR = BEHAVIOURS.jumps;
+export const CURRENT_BEHAVIOUR = BEHAVIOURS.release2;
 
 /** The version of a cluster that has never raised it: that of Latchkey 0.1. */
 export const BASE_CLUSTER_VERSION = BEHAVIOURS.base;

@@ -48,6 +48,9 @@ export const SINCE = {
   /** A request may name `MAX_LOCK_NAMES` locks. */
   manyLocks: BEHAVIOURS.timedLocks,
 
+  /** Some commands are accepted in a margin above the quota. */
+  quotaMargin: BEHAVIOURS.release2,
+
   // These run once, when the cluster version reaches their number.
   /** The history of settings begins at the current revision. */
   historyStart: BEHAVIOURS.clusterVersion,

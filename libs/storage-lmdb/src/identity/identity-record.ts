@@ -8,7 +8,7 @@ import { emptyHead, hasHead, headRecord } from '../log/log-head.js';
 import type { LmdbStoreOptions, StoreFiles } from '../store-directory.js';
 
 /** Raise it with any change to the records that an older version would misread. */
-const STORE_FORMAT = 5;
+const STORE_FORMAT = 6;
 /** A store keeps this format until it holds entries of cluster version 6. */
 const FIRST_FORMAT = 1;
 const FORMAT_OF_CLUSTER_VERSION: Readonly<Record<number, number>> = {
@@ -16,7 +16,8 @@ const FORMAT_OF_CLUSTER_VERSION: Readonly<Record<number, number>> = {
   6: 2,
   7: 3,
   8: 4,
-  9: STORE_FORMAT,
+  9: 5,
+  10: STORE_FORMAT,
 };
 const LABEL_KEY = Buffer.from('@label');
 const IDENTITY_KEY = Buffer.from('@identity');

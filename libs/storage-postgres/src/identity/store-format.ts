@@ -4,14 +4,15 @@ import type { ClientBase } from 'pg';
 import type { RowLocation } from '../log/log-writer.js';
 import { STORE_TABLE } from '../schema-names.js';
 
-/** The tables of `STORE_FORMAT`, with log entries and state rows of cluster version 9. */
-export const NEWEST_STORE_FORMAT = 15;
+/** The tables of `STORE_FORMAT`, with log entries and state rows of cluster version 10. */
+export const NEWEST_STORE_FORMAT = 16;
 const FORMAT_OF_CLUSTER_VERSION: Readonly<Record<number, number>> = {
   5: 11,
   6: 12,
   7: 13,
   8: 14,
-  9: NEWEST_STORE_FORMAT,
+  9: 15,
+  10: NEWEST_STORE_FORMAT,
 };
 
 export const isMarkedFor = (clusterVersion: number, { format }: { readonly format: number }): boolean =>

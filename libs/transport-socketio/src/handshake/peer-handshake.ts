@@ -14,7 +14,7 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { PeerChannel } from '../links/peer-channel.js';
 
 /** The newest version. A connection uses the newest that both sides speak. */
-export const peerProtocolVersion = 11;
+export const peerProtocolVersion = 12;
 /** That of cluster version 9, below which no node serves. */
 export const oldestPeerProtocolVersion = 11;
 

@@ -14,7 +14,7 @@ export const FIRST_LIMITS: readonly Limit[] = [
   limit`How many locks can \`lockAll\` take? | ${contracts.MAX_LOCK_NAMES} | The call fails with INVALID_ARGUMENT, and takes none`,
   limit`How long can a key be? | ${contracts.MAX_KEY_BYTES} bytes | The write fails with INVALID_ARGUMENT. For a setting, \`config/<namespace>/\` counts too`,
   limit`How large can a value or setting be? | ${size(contracts.MAX_VALUE_BYTES)} | The write fails with TOO_LARGE`,
-  limit`How much can a cluster store? | ${size(defaults.LATCHKEY_QUOTA_BYTES)} by default | New data and new locks fail with QUOTA_EXCEEDED. Delete keys or [raise the quota](../operate/quota.md)`,
+  limit`How much can a cluster store? | ${size(defaults.LATCHKEY_QUOTA_BYTES)} by default | New data fails with QUOTA_EXCEEDED; locks and elections have a margin of a tenth. Delete keys or [raise the quota](../operate/quota.md)`,
   limit`How many settings can I change at once? | ${contracts.MAX_CHANGE_KEYS} or ${size(contracts.MAX_CHANGE_BYTES)} | The change fails with TOO_LARGE. Import one key prefix at a time`,
   limit`How far back can I roll a setting? | ${DEFAULT_KEPT_VERSIONS} versions by default | The oldest version is dropped. \`latchkey config retention\` keeps up to ${contracts.MAX_KEPT_VERSIONS}`,
   limit`How far back can I read or watch keys? | ${time(defaults.LATCHKEY_HISTORY_MAX_AGE_MS)} or ${defaults.LATCHKEY_HISTORY_REVISIONS} revisions by default | The read or watch fails with COMPACTED. Read the current values, and watch from there`,
