@@ -105,7 +105,7 @@ function drawAnyIntent(context: IntentContext): Intent {
 
 function drawValue({ random, markers, isForRollout = false }: IntentContext, key: string): Value {
   const flaw = (): string =>
-    isForRollout && random.chance(0.2) ? random.pick(HIDDEN_FLAWS) : random.chance(0.08) ? random.pick(FLAWS) : '';
+    isForRollout && random.chance(0.35) ? random.pick(HIDDEN_FLAWS) : random.chance(0.08) ? random.pick(FLAWS) : '';
   const text = (): string => markers.next() + flaw();
   if (LEAVES.includes(key)) return text();
   const leaves = random.shuffled(leavesOf(key)).slice(0, random.integer(1, key === '' ? 5 : 3));

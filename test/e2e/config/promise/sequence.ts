@@ -116,7 +116,7 @@ async function deploy(world: World): Promise<void> {
   if (running?.deployed.has(name) === true) running.isEndangered = true;
   running?.deployed.add(name);
   if (!fleet.isRunning(name)) return launch(world, name);
-  const how = { strategy: random.pick(STRATEGIES), isNewCode: random.chance(0.6) };
+  const how = { strategy: random.pick(STRATEGIES), isNewCode: random.chance(running === null ? 0.4 : 0.9) };
   world.log.push(`deploy ${name}, ${how.strategy}${how.isNewCode ? ', with the other release' : ''}`);
   world.count(how.strategy, ...(how.isNewCode ? ['newCode'] : []));
   if (await fleet.deploy(name, how, world.store)) return;
