@@ -1,12 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { run } from '../../support/cli.js';
 import type { Ended } from '../../support/launcher/program.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import type { RecordedJobs } from './capture/job-workload.js';
 import type { Fixtures } from './fixture.js';
+import { returnTo } from './recorded-time.js';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -50,8 +51,7 @@ export function testResumedJobs(fixtures: Fixtures, url: () => string): void {
 
   /** The fire times that a replica catches up on if it starts at `nowMs`. */
   async function caughtUp(name: string, nowMs: number): Promise<number[]> {
-    const clock = vi.spyOn(Date, 'now').mockReturnValue(nowMs);
-    onTestFinished(() => clock.mockRestore());
+    returnTo(nowMs);
     await using client = await open();
     // A replica decides under the job's lock whether a fire time needs a run.
     const lock = client.lock(`cron/${name}`);

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type CronContext, type Latchkey } from '@latchkey/sdk';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { run } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { launchNode } from '../../support/launcher/nodes.js';
@@ -14,6 +14,7 @@ import { waitFor } from '../../support/wait-for.js';
 import { isAtLeast } from '../releases.js';
 import type { RecordedPair } from './capture/standby-store.js';
 import { STANDBY_STORES } from './fixture.js';
+import { returnTo } from './recorded-time.js';
 
 const DAY_MS = 86_400_000;
 
@@ -47,10 +48,7 @@ describe.each(STANDBY_STORES)('the current build on the dump of $name', (fixture
     await program?.stop('SIGKILL');
   });
 
-  function returnToCapture(laterMs = 0): void {
-    const clock = vi.spyOn(Date, 'now').mockReturnValue(recorded.capturedAtMs + laterMs);
-    onTestFinished(() => clock.mockRestore());
-  }
+  const returnToCapture = (laterMs = 0): void => returnTo(recorded.capturedAtMs + laterMs);
 
   it('takes over from the listed processes, and tells from the origin that it has a copy', async () => {
     expect(program.output).toContain('its tables were restored or cloned');
