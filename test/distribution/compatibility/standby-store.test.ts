@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type CronContext, type Latchkey } from '@latchkey/sdk';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { run } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { launchNode } from '../../support/launcher/nodes.js';
