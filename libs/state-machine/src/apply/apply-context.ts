@@ -143,7 +143,8 @@ function follow(context: ApplyContext, event: KeyEvent, { written, note, reason 
 
 function grantLocks(context: ApplyContext, written: RevisionEvents, maxWork: number): void {
   const { queues, hash } = context.state;
-  for (const grant of queues.settle(context.behaviour >= SINCE.grantTimes ? written : null, maxWork)) {
+  const timed = context.behaviour >= SINCE.grantTimes ? written : null;
+  for (const grant of queues.settle(timed, maxWork, context.behaviour >= SINCE.electionTimes)) {
     context.grants.push(grant);
     hash.mixText(grant.name);
     hash.mixText(grant.leaseId);

@@ -9,7 +9,11 @@ import { restored, rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
 const VALUE = 'v'.repeat(500);
-const setQuota = (quotaBytes: number, version: number = CURRENT_BEHAVIOUR): Command => ({ type: 'clusterUpdate', version, quotaBytes });
+const setQuota = (quotaBytes: number, version: number = CURRENT_BEHAVIOUR): Command => ({
+  type: 'clusterUpdate',
+  version,
+  quotaBytes,
+});
 
 const campaign = (name: string): Command => ({
   type: 'queueEnter',
@@ -61,9 +65,12 @@ describe('a state above its quota', () => {
     expect(fullMachine().do(command).type).not.toBe('refused');
   });
 
-  it.each([txn([], [del('a'), del('b')]), setQuota(4_000), setQuota(0)])('accepts new keys again after $type', (command) => {
-    expect(fullMachine().run(command, put('c', VALUE)).outcomes[1]?.type).toBe('put');
-  });
+  it.each([txn([], [del('a'), del('b')]), setQuota(4_000), setQuota(0)])(
+    'accepts new keys again after $type',
+    (command) => {
+      expect(fullMachine().run(command, put('c', VALUE)).outcomes[1]?.type).toBe('put');
+    },
+  );
 });
 
 describe('the margin above the quota', () => {

@@ -3,6 +3,7 @@ import { BEHAVIOURS, CURRENT_BEHAVIOUR } from '../migrations/behaviour-flags.js'
 import { key } from '../ids.js';
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../limits.js';
 import { compact, del, enter, evict, grant, lease, leave, put, revoke, text, txn } from '../test-support/commands.js';
+import { restored, rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
 const LONG_QUEUE = 10_000;
@@ -239,4 +240,22 @@ describe('queues as a whole', () => {
     );
     expect(machine.state.queue('locks', 'x')).toEqual([]);
   });
+});
+
+it.each([
+  [10, [expect.any(Number), expect.any(Number)]],
+  [9, [null, null]],
+] as const)('under behaviour %i, a checkpoint has these times of elections: %j', (behaviour, expected) => {
+  const machine = new TestMachine();
+  machine.behaviour = behaviour;
+  const entry = (name: string, id: number) => ({ space: 'elections', name, leaseId: lease(id) }) as const;
+  const campaign = (name: string, id: number) =>
+    ({ type: 'queueEnter', ...entry(name, id), value: new Uint8Array(), wait: true }) as const;
+  machine.run(grant(1), grant(2), campaign('first', 2), campaign('later', 1), campaign('later', 2));
+  machine.run(revoke(1));
+  const state = restored(rowsOf(machine.state), { index: machine.state.lastApplied, term: 1 });
+  const times = ['first', 'later'].map(
+    (name) => state.queueKeyDetails(key(`elections/${name}/${lease(2)}`))?.grantedAtMs,
+  );
+  expect(times).toEqual(expected);
 });

@@ -29,7 +29,7 @@ export type QueueEntry = {
    * request holds once all of its entries are admitted.
    */
   isAdmitted: boolean;
-  /** Null while it waits, and for a plain key that was granted when it was created or before cluster version 5. */
+  /** Null while it waits, and for a plain lock that was granted at once, and for a grant from before `SINCE` stored it. */
   granted: Moment | null;
   /** Stays true until the entry leaves, because no entry can be inserted ahead of a holder. */
   holding: boolean;

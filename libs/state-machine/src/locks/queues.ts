@@ -133,7 +133,11 @@ export class Queues extends QueueReader {
    * @param written the revision, if the time of its grants is to be stored
    * @param maxWork stops after about this many queues and entries; see `isUnsettled`
    */
-  settle(written: RevisionEvents | null = null, maxWork: number = Infinity): readonly QueueGrant[] {
+  settle(
+    written: RevisionEvents | null = null,
+    maxWork: number = Infinity,
+    timesElections: boolean = false,
+  ): readonly QueueGrant[] {
     if (this.#touched.length === 0) return NO_GRANTS;
     this.#entering = null;
     const grants: QueueGrant[] = [];
@@ -150,7 +154,7 @@ export class Queues extends QueueReader {
         // Not `...id`: see "Avoid a spread" in docs/internals/hot-path.md.
         const { space, name, leaseId, caller } = entry.id;
         grants.push({ space, name, leaseId, caller, fencingToken: entry.record.createRevision });
-        if (written !== null && space === 'locks') this.#noteGrant(entry, written);
+        if (written !== null && (space === 'locks' || timesElections)) this.#noteGrant(entry, written);
       }
     }
     this.#touched = [];
@@ -220,7 +224,8 @@ export class Queues extends QueueReader {
   #noteGrant(entry: QueueEntry, { revision, proposedAtMs }: RevisionEvents): void {
     const { createRevision } = entry.record;
     if (entry.request !== null) this.#changedRows.changed(entry);
-    else if (createRevision === revision) return;
+    // The time of a leader's key will not do, because a proclamation changes it.
+    else if (createRevision === revision && entry.id.space === 'locks') return;
     else this.#changedRows.created(entry);
     entry.granted = { revision, atMs: proposedAtMs };
   }

@@ -50,6 +50,8 @@ export const SINCE = {
 
   /** Some commands are accepted in a margin above the quota. */
   quotaMargin: BEHAVIOURS.release2,
+  /** A leader's entry stores when it was elected. */
+  electionTimes: BEHAVIOURS.release2,
 
   // These run once, when the cluster version reaches their number.
   /** The history of settings begins at the current revision. */
