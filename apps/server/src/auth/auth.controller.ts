@@ -49,12 +49,13 @@ export class AuthController {
   @ApiRoute({ id: 'getAuditLog', summary: 'Read the audit log, newest first', response: 'GetAuditLogResponse' })
   async audit(
     @Caller() principal: Principal,
-    @QueryFields() { before, limit, identity, action }: AuditQuery,
+    @QueryFields() { before, limit, identity, namespace, action }: AuditQuery,
   ): Promise<AuditResult> {
     return this.auth.audit(principal, {
       before: optionalNumber(before),
       limit: optionalNumber(limit),
       identity,
+      namespace,
       action,
     });
   }

@@ -58,5 +58,6 @@ export class AuditQuery {
   @OptionalField() @IsNaturalText('Only entries before this position, for the next page.') before?: string;
   @OptionalField() @IsNaturalText('The most entries to return.') limit?: string;
   @OptionalField() @IsText(IDENTITY) identity?: string;
+  @OptionalField() @IsText('Only entries about the settings of this namespace.') namespace?: string;
   @OptionalField() @IsText('Only actions that start with this text, such as `token`.') action?: string;
 }

@@ -71,7 +71,10 @@ export type AuditFilter = {
   /** Only entries with a smaller id, to continue after a response with `more`. */
   readonly before?: number | undefined;
   readonly limit?: number | undefined;
+  /** Also matches `onBehalfOf`. */
   readonly identity?: string | undefined;
+  /** Only entries about the settings of this namespace. */
+  readonly namespace?: string | undefined;
   /** A prefix, such as `token` or `config.change`. */
   readonly action?: string | undefined;
 };

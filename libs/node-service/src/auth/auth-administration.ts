@@ -31,6 +31,8 @@ import { rolloutAuthors } from './rollout-authors.js';
 import { storedGrant, wireGrant, wireMapping, wireToken } from './wire-shapes.js';
 
 const TOKEN_BYTES = 32;
+/** The audited actions whose target is a namespace. */
+const ABOUT_SETTINGS = /^(config|rollout)\./;
 export const DEFAULT_AUDIT_LIMIT = 100;
 
 /** `force` allows a change that removes the last administrator. */
@@ -131,11 +133,15 @@ export class AuthAdministration {
     await this.begin(principal, () => checkAuditFilter(filter));
     const { before = Infinity, limit = DEFAULT_AUDIT_LIMIT, action = '' } = filter;
     const identity = bytesOfText(filter.identity ?? '');
+    const namespace = bytesOfText(filter.namespace ?? '');
     const all = this.reader.auth.audit.entries();
     const authors = rolloutAuthors(all);
     const matching = all.filter(
       (entry) =>
-        entry.id < before && entry.action.startsWith(action) && (identity === '' || entry.identity === identity),
+        entry.id < before &&
+        entry.action.startsWith(action) &&
+        (identity === '' || entry.identity === identity || authors.get(entry.id) === identity) &&
+        (namespace === '' || (ABOUT_SETTINGS.test(entry.action) && entry.target === namespace)),
     );
     const entries = matching.slice(0, limit).map((entry) => ({
       ...entry,

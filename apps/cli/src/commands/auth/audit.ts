@@ -10,6 +10,7 @@ export function addAuditCommand(program: Command, output: Output): void {
     .summary('show who changed what')
     .description('Shows the audit log, newest first. Requires the admin permission.')
     .option('--identity <name>', 'only entries of this identity')
+    .option('--namespace <name>', 'only entries about the settings of this namespace')
     .option('--action <prefix>', 'only actions that start with this, such as token or config')
     .option('--limit <count>', 'entries to show (default: 100, at most 1000)')
     .option('--before <id>', 'only entries older than this one')
