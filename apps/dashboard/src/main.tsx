@@ -2,6 +2,7 @@ import { createTheme, MantineProvider } from '@mantine/core';
 import { QueryClientProvider } from '@tanstack/react-query';
 import { createRoot } from 'react-dom/client';
 import { queryClient } from './api/queries.js';
+import { ignoreDoubleClicksOnButtons } from './api/use-action.js';
 import { App } from './shell/app.js';
 
 // Scroll locking and generated variables add style elements, which the content security policy forbids.
@@ -11,6 +12,7 @@ const theme = createTheme({
   components: { Modal: dialog, Drawer: dialog, Text: { defaultProps: { size: 'sm' } } },
 });
 
+ignoreDoubleClicksOnButtons();
 createRoot(document.getElementById('root') ?? document.body).render(
   <MantineProvider theme={theme} defaultColorScheme="auto" withCssVariables={false} withGlobalClasses={false}>
     <QueryClientProvider client={queryClient}>

@@ -94,7 +94,12 @@ export type ActivitySample = {
 };
 
 /** `nodeId` took the samples: the leader if it can be asked, otherwise the answering node. */
-export type ActivityResult = { readonly nodeId: string; readonly samples: readonly ActivitySample[] };
+export type ActivityResult = {
+  readonly nodeId: string;
+  /** The wall clock of that node, which is the leader if there is one. */
+  readonly nowMs: number;
+  readonly samples: readonly ActivitySample[];
+};
 
 /** A key that a file of `config sync` has. */
 export type SyncedKey = {

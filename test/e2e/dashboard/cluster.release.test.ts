@@ -73,6 +73,11 @@ it('says when a member is down, when there is no leader and when its data is sta
   await ui.shows('Live');
   await cluster.kill(await cluster.leader());
   await ui.shows('2 of 3');
+  await ui.page
+    .getByRole('alert', { name: 'Degraded' })
+    .getByText(/n\d is unreachable/)
+    .waitFor();
+  expect(await ui.page.getByText('Live', { exact: true }).count()).toBe(0);
   await ui.group('Members').getByText('unreachable').waitFor();
 
   for (const id of others) await cluster.kill(id);

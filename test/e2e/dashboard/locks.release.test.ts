@@ -97,7 +97,7 @@ it('shows an election and its sessions, and deposes the leader', async () => {
   await ui.expectRows('Running elections', [/^scheduler \| host: a worker .* pid \d+ .* 1 waiting/]);
   await ui.link('scheduler').click();
   await ui.group('Queue').getByRole('link').click();
-  await ui.expectRows('Sessions', [/^[\da-f]{16} \| worker .* pid \d+ \| 2 min \| election scheduler$/]);
+  await ui.expectRows('Sessions', [/^[\da-f]{16} \| worker .* pid \d+ \| 2 min \| election scheduler \| End…$/]);
   await ui.expectAccessible();
 
   await ui.link('scheduler').click();

@@ -84,6 +84,15 @@ it("names a roll-out's author for the cluster's promotion and its change", async
   );
   const ui = await Dashboard.open(`${cluster.url('n1')}/ui/#/audit`, /401/);
   await ui.signIn(token);
-  await ui.shows('admin, by roll-out');
+  await client.config('shopping').set('max', 1);
+  await ui.field('Identity').fill('admin');
+  await ui.field('Namespace').fill('shop');
+  await ui.expectRows('Audit log', [
+    /admin, by roll-out \| config.change/,
+    /admin, by roll-out \| rollout.promote/,
+    /admin \| rollout.start/,
+  ]);
+  await ui.field('Identity').fill('other');
+  await ui.shows('No entries');
   await ui.page.close();
 });

@@ -86,7 +86,7 @@ it('stops a bad draft in the check and keeps it, and saves the corrected one', a
   await ui.button('Save anyway').waitFor();
   await ui.send('Check and save');
   await ui.shows(/pid \d+\) rejected the change: .*at least 1 <img/);
-  await ui.shows('so the draft is kept');
+  await ui.button('Edit them again').click();
   await expect.poll(() => ui.group('Change of limits/max').innerText(), PATIENT).toBe('- 100\n+ 0');
   expect(await storedMax()).toBe(100);
 
@@ -105,7 +105,7 @@ it('stops a bad draft in the check and keeps it, and saves the corrected one', a
   await ui.send('Check and save');
   await ui.expectRows('Roll-outs', [/^Check \d+ .* promoted/, /^Check \d+ .* aborted/]);
   await expect
-    .poll(async () => (await operator.config('payments').get('limits/token'))?.value, PATIENT)
+    .poll(async () => (await operator.config('payments').get('limits/token', { mask: true }))?.value, PATIENT)
     .toBe('********');
 });
 
@@ -142,6 +142,7 @@ it('rolls a draft out to a labelled canary, aborts that, and promotes a second a
   await ui.shows('aborted on request: too slow');
   await expectInUse([50, 50]);
 
+  await ui.button('Edit them again').click();
   await ui.button('Review').click();
   await ui.send('Roll out…');
   expect(await ui.field('Bake time').inputValue()).toBe('1h');
@@ -154,7 +155,7 @@ it('rolls a draft out to a labelled canary, aborts that, and promotes a second a
   expect(await storedMax()).toBe(70);
   await ui.link('All namespaces').click();
   await ui.page.getByRole('row', { name: 'too slow' }).getByRole('link', { name: 'Roll-out' }).click();
-  await ui.shows('Aborted, so the change was not saved');
+  await ui.shows('Aborted, so it saved nothing');
 });
 
 it('says that a roll-out outlives its draft, and takes neither it nor an equal write for a conflict', async () => {
@@ -166,7 +167,6 @@ it('says that a roll-out outlives its draft, and takes neither it nor an equal w
   await ui.button('Start the roll-out').click();
   await ui.shows('In use on 1 of 2 instances');
   await ui.tab('Values').click();
-  await ui.button('Revert limits/max').click();
   await ui.shows('continues whatever happens to the draft');
   await ui.expectRows('Values', [/^limits\/max in roll-out \d+ /, /^limits\/token secret Read/]);
 

@@ -49,7 +49,7 @@ it('takes a token under any host name and prefix, audits its changes, and forget
   await ui.shows(`Signed in as ${MARKUP}`);
 
   await ui.goTo('Sessions');
-  await ui.expectRows('Sessions', [/ \| admin \| 10 min \| lock jobs\/open$/]);
+  await ui.expectRows('Sessions', [/ \| admin \| 10 min \| lock jobs\/open \| End…$/]);
   await ui.goTo('Audit log');
   await ui.shows('auth.enable');
   await ui.expectAccessible();

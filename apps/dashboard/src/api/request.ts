@@ -1,4 +1,5 @@
 import type { ConfigWarning, ErrorBody } from '@latchkey/contracts';
+import { inPageTerms } from './page-terms.js';
 
 /** Relative to the page, so that a proxy's path prefix is kept. `fetch` refuses the user and password that `href` may have. */
 export const API_ROOT = new URL('../v1/', location.origin + location.pathname);
@@ -23,7 +24,7 @@ type RequestOptions = {
 /** A refusal by the node. */
 export class ApiError extends Error {
   constructor(readonly body: ErrorBody) {
-    super(body.message);
+    super(inPageTerms(body.message));
   }
 }
 
@@ -44,7 +45,7 @@ export function withJson(fields: object, name: string, json: string): string {
 }
 
 const forceQuestion = (reasons: readonly ConfigWarning[]): string =>
-  `Nothing was written: ${reasons.map(({ message }) => message).join('\n')}\n\nForce it? The history will record that.`;
+  `Nothing was written: ${reasons.map(({ message }) => inPageTerms(message)).join('\n')}\n\nForce it? The history will record that.`;
 
 /** Offers to force a write of settings that the node refuses. @throws ApiError, or Error if no response came from the node */
 export async function request<Result>(path: string, options: RequestOptions = {}): Promise<Result> {

@@ -16,6 +16,7 @@ export function AuditPage(): ReactNode {
   const { enabled, admin } = useAuth().data ?? {};
   const [action, setAction] = useState('');
   const [identity, setIdentity] = useDebouncedState('', 150);
+  const [namespace, setNamespace] = useDebouncedState('', 150);
   if (enabled === true && admin !== true)
     return (
       <Panel title="Entries">
@@ -29,17 +30,22 @@ export function AuditPage(): ReactNode {
         placeholder="Identity"
         onChange={(event) => setIdentity(event.target.value.trim())}
       />
+      <TextInput
+        aria-label="Namespace"
+        placeholder="Namespace"
+        onChange={(event) => setNamespace(event.target.value.trim())}
+      />
       <SearchBox label="Action starts with" onSearch={setAction} />
     </>
   );
   return (
     <Panel title="Entries" actions={filters}>
-      <Entries key={`${identity}\n${action}`} identity={identity} action={action} />
+      <Entries key={`${identity}\n${namespace}\n${action}`} {...{ identity, namespace, action }} />
     </Panel>
   );
 }
 
-function Entries(filter: { readonly identity: string; readonly action: string }): ReactNode {
+function Entries(filter: Readonly<Record<'identity' | 'namespace' | 'action', string>>): ReactNode {
   const [cursors, setCursors] = useState<readonly number[]>([]);
   const query = useLive<AuditResult>('audit', { ...filter, before: cursors.at(-1), limit: PAGE_SIZE });
   const empty =

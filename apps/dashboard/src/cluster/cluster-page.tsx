@@ -68,8 +68,10 @@ function Summary({
   const lagging = held?.length ? held.map(({ name }) => name) : laggingMembers;
   const responding =
     standby?.processes.map(({ liveness }) => liveness === 'live') ?? members.map(({ reachable }) => reachable);
-  // With standbys, no table of members shows these.
-  const problems = [members[0]?.report?.notReady ?? [], status.warnings?.map(({ message }) => message) ?? []].flat();
+  const problems = members.flatMap(({ id, report }) =>
+    (report?.status.warnings ?? []).map(({ message }) => (standby ? message : `${id}: ${message}`)),
+  );
+  if (standby && typeof members[0]?.report?.notReady === 'string') problems.unshift(members[0].report.notReady);
   const quotaTone = state === 'warning' ? 'warn' : 'bad';
   return (
     <>
@@ -83,8 +85,8 @@ function Summary({
           Cluster version {status.supportedClusterVersion} is waiting for {lagging.join(', ')}.
         </Notice>
       )}
-      {standby && problems.length > 0 && (
-        <Notice tone="warn" title="The active process needs attention">
+      {problems.length > 0 && (
+        <Notice tone="warn" title={`${standby ? 'The active process' : 'A member'} needs attention`}>
           {problems.join('. ')}
         </Notice>
       )}

@@ -1,7 +1,7 @@
 import { Button, Group, Modal, Stack } from '@mantine/core';
-import { useMutation } from '@tanstack/react-query';
 import { useEffect, useRef, type ReactNode } from 'react';
 import { hasCode } from '../api/request.js';
+import { useAction } from '../api/use-action.js';
 import { Notice } from './tones.js';
 
 type Props = {
@@ -33,7 +33,7 @@ export function useFocusRestore(): () => void {
 /** Cancel has the focus, so that a repeated Enter changes nothing. */
 export function ConfirmDialog({ title, confirmLabel, action, onClose, children }: Props): ReactNode {
   const returnToPanel = useFocusRestore();
-  const { mutate, error, isPending } = useMutation({
+  const { mutate, error, isPending } = useAction({
     mutationFn: async () => action?.(),
     onSuccess: () => {
       // The action may remove the button that opened the dialog.

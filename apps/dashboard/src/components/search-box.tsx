@@ -5,7 +5,12 @@ import { useRef, type ReactNode } from 'react';
 
 const DEBOUNCE_MS = 150;
 
-type Props = { readonly label: string; readonly initial?: string; readonly onSearch: (text: string) => void };
+type Props = {
+  readonly label: string;
+  readonly initial?: string;
+  /** `typed` keeps the spaces around the text, which may be part of a name. */
+  readonly onSearch: (text: string, typed: string) => void;
+};
 
 /** The `/` key focuses it. */
 export function SearchBox({ label, initial = '', onSearch }: Props): ReactNode {
@@ -23,11 +28,10 @@ export function SearchBox({ label, initial = '', onSearch }: Props): ReactNode {
       aria-label={label}
       placeholder={label}
       defaultValue={initial}
-      maxLength={256}
       miw={250}
       leftSection={<Search />}
       rightSection={<Kbd size="xs">/</Kbd>}
-      onChange={(event) => search(event.target.value.trim())}
+      onChange={(event) => search(event.target.value.trim(), event.target.value)}
     />
   );
 }

@@ -19,7 +19,7 @@ import {
   type Version,
   type Written,
 } from './settings-api.js';
-import { Warnings } from './warnings.js';
+import { Notes, Warnings } from './warnings.js';
 import { commitNotes, RestOfChange, undoAll, useUndoAllPlan, type Plan } from './whole-change.js';
 
 type Scope = 'setting' | 'change' | 'namespace';
@@ -102,9 +102,10 @@ export function UndoDialog({ path, revision, onClose }: DialogProps & { readonly
   );
 }
 
-const plannedChanges = ({ changes, warnings = [] }: Plan): ReactNode => (
+const plannedChanges = ({ changes, warnings = [], notes = [] }: Plan): ReactNode => (
   <>
     <Warnings warnings={warnings} />
+    <Notes notes={notes.filter((note) => !commitNotes(notes).includes(note))} />
     <Text>{counted(changes.length, 'setting')} will change, in one revision.</Text>
     <Differences changes={changes} />
   </>

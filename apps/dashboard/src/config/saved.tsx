@@ -6,7 +6,7 @@ import { counted } from '../format.js';
 import { instanceCountOf, useReaders } from '../rollouts/rollouts-api.js';
 import { hrefOf } from '../shell/route.js';
 import type { Written } from './settings-api.js';
-import { WarningList } from './warnings.js';
+import { Notes, WarningList } from './warnings.js';
 import { commitNotes } from './whole-change.js';
 
 /** The result of a write. */
@@ -61,6 +61,7 @@ export function Outcome({ saved, caveat = false, onClose }: Props): ReactNode {
           </Anchor>
         )}
         <WarningList warnings={warnings} />
+        <Notes notes={saved.notes?.filter((note) => !warnings.includes(note))} />
       </Stack>
     </Notice>
   );

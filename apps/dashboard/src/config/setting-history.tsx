@@ -9,14 +9,18 @@ import { textOf, type History, type Version } from './settings-api.js';
 
 const PAGE_SIZE = 10;
 
-type Props = { readonly history: History; readonly onRestore: ((target: Version) => void) | null };
+type Props = {
+  readonly history: History;
+  readonly onRestore: ((target: Version) => void) | null;
+  readonly actions: ReactNode;
+};
 
 /** Newest first, each version as a diff against the one before it. */
-export function SettingHistory({ history, onRestore }: Props): ReactNode {
+export function SettingHistory({ history, onRestore, actions }: Props): ReactNode {
   const [offset, setOffset] = useState(0);
   const versions = history.versions.toReversed();
   return (
-    <Panel title="History">
+    <Panel title="History" actions={actions}>
       <Timeline bulletSize={12} lineWidth={2} active={offset === 0 ? 0 : -1}>
         {versions.slice(offset, offset + PAGE_SIZE).map((version, index) => (
           <Timeline.Item key={version.revision} mt={index === 0 ? 4 : 'lg'}>

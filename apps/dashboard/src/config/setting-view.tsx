@@ -1,8 +1,8 @@
 import type { SettingSummary } from '@latchkey/contracts';
 import { Button, Checkbox, CloseButton, Code, Group, Stack, Text } from '@mantine/core';
-import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import { useLive } from '../api/queries.js';
+import { useAction } from '../api/use-action.js';
 import { Loaded } from '../components/loaded.js';
 import { Panel } from '../components/panel.js';
 import { Notice } from '../components/tones.js';
@@ -12,6 +12,7 @@ import { editorOf, type Editor } from '../namespace/setting-editor.js';
 import type { Workspace } from '../namespace/workspace.js';
 import { AbortWarning } from '../rollouts/running-notice.js';
 import { navigate } from '../shell/route.js';
+import { PurgeButton } from './purge-button.js';
 import { RestoreDialog, type Restoration } from './rollback-dialogs.js';
 import { SettingHistory } from './setting-history.js';
 import { fetchHistory, keyOf, textOf, useHistory, type Version } from './settings-api.js';
@@ -35,7 +36,7 @@ function Setting({ workspace, path, setting }: Props & Summary): ReactNode {
   const key = keyOf(path);
   const masked = useHistory(path, revision);
   // Not a query: a reveal is audited, so it must happen only on request. A new revision masks the value again.
-  const reveal = useMutation({ mutationFn: (upTo: number) => fetchHistory(path, upTo, true) });
+  const reveal = useAction({ mutationFn: (upTo: number) => fetchHistory(path, upTo, true) });
   const revealed = reveal.variables === revision ? reveal.data : undefined;
   const history = revealed ?? masked.data;
   const current = history?.versions.at(-1);
@@ -78,6 +79,7 @@ function Setting({ workspace, path, setting }: Props & Summary): ReactNode {
       {history && current && (
         <SettingHistory
           history={history}
+          actions={canWrite && <PurgeButton namespace={namespace} name={key} onPurged={reveal.reset} />}
           onRestore={canWrite ? (target) => setRestoration({ current, target }) : null}
         />
       )}

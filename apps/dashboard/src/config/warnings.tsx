@@ -1,6 +1,7 @@
 import type { ConfigNote, ConfigWarning } from '@latchkey/contracts';
 import { Box, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
+import { inPageTerms } from '../api/page-terms.js';
 import { Notice } from '../components/tones.js';
 import { counted } from '../format.js';
 
@@ -11,7 +12,7 @@ export function WarningList({ warnings }: Props): ReactNode {
     warnings.length > 0 && (
       <ul className="warnings" aria-label="Warnings">
         {warnings.map(({ message }, index) => (
-          <li key={index}>{message}</li>
+          <li key={index}>{inPageTerms(message)}</li>
         ))}
       </ul>
     )
@@ -30,10 +31,10 @@ export function Warnings({ warnings }: Props): ReactNode {
   );
 }
 
-export function Notes({ notes }: { readonly notes: readonly ConfigNote[] }): ReactNode {
-  return notes.map(({ code, message }) => (
-    <Text key={code} className="wrap" role="note">
-      {message}
+export function Notes({ notes = [] }: { readonly notes: readonly ConfigNote[] | undefined }): ReactNode {
+  return notes.map(({ message }, index) => (
+    <Text key={index} className="wrap" role="note">
+      {inPageTerms(message)}
     </Text>
   ));
 }

@@ -41,4 +41,4 @@ export const matchesInstance = (
   { name, host, pid, labels }: InstanceInfo,
   search: string,
   cells: readonly (string | number | null)[],
-): boolean => [name, host, pid, ...labelTexts(labels), ...cells].join('\n').toLowerCase().includes(search);
+): boolean => [name, `${host}, pid ${pid}`, ...labelTexts(labels), ...cells].join('\n').toLowerCase().includes(search);

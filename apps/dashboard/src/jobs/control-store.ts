@@ -1,5 +1,6 @@
 import type { ControlStore, KeyChange, RangeReader } from '@latchkey/job-status';
 import { ApiError, request } from '../api/request.js';
+import { clusterClock } from './cluster-clock.js';
 
 /** A browser may fire a hidden tab's timers only once a minute. */
 const LEASE_TTL_MS = 90_000;
@@ -29,7 +30,8 @@ export async function withControlStore<Result>(
         if (change.writes.some(({ isLeased }) => isLeased)) lease ??= await grantLease();
         return commit(change, lease?.id);
       },
-      nowMs: () => Date.now(),
+      // Read anew, because a control stores what follows from it.
+      nowMs: await clusterClock(0),
       sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
       author,
     });

@@ -37,9 +37,9 @@ export function JobDrawer({ name }: { readonly name: string }): ReactNode {
   const close = (): void => setDialog(null);
   const askToRun = mayWrite && !run.isPending ? (fireTimeMs: number) => setDialog({ verb: 'Run', fireTimeMs }) : null;
   useFocusRestore();
-  const buttons = ({ paused, unresolved }: JobStatus, fireTimeMs: number | null): ReactNode => (
+  const buttons = ({ paused, unresolved }: JobStatus, fireTimeMs: number): ReactNode => (
     <Group gap="xs">
-      <Button size="xs" disabled={askToRun === null} onClick={() => askToRun?.(fireTimeMs ?? Date.now())}>
+      <Button size="xs" disabled={askToRun === null} onClick={() => askToRun?.(fireTimeMs)}>
         Run…
       </Button>
       {(

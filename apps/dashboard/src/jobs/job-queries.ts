@@ -20,6 +20,7 @@ import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { LIVE, ownMember, POLL_MS, pollMsOfList, queryClient, useAuth, useCluster } from '../api/queries.js';
 import { request } from '../api/request.js';
 import { fetchInstances } from '../instances/instances-page.js';
+import { clusterClock } from './cluster-clock.js';
 import { read, withControlStore } from './control-store.js';
 
 const INSTANCES_KEPT_MS = 30_000;
@@ -54,7 +55,7 @@ export function useJobs(): UseQueryResult<readonly JobStatus[]> {
   const prefixes = [...usePrefixes(CRON_CLAIMS), ...usePrefixes(CRON_RECORDS)];
   return useQuery({
     queryKey: [LIVE, 'jobs', prefixes],
-    queryFn: () => readJobs({ read, inspectLock }, prefixes, { nowMs: Date.now() }),
+    queryFn: async () => readJobs({ read, inspectLock }, prefixes, { nowMs: (await clusterClock())() }),
     refetchInterval: ({ state }) => pollMsOfList(state.data),
   });
 }
@@ -62,7 +63,7 @@ export function useJobs(): UseQueryResult<readonly JobStatus[]> {
 type JobDetail = {
   /** Null after a removal, which leaves a history. */
   readonly job: JobStatus | null;
-  readonly fireTimeMs: number | null;
+  readonly fireTimeMs: number;
   readonly history: readonly JobEvent[];
 };
 
@@ -70,8 +71,8 @@ export function useJob(name: string): UseQueryResult<JobDetail> {
   const control = useControl();
   const readDetail = async (store: ControlStore): Promise<JobDetail> => {
     const [view, history] = await Promise.all([readJobView(read, name), readJobHistory(store, name)]);
-    const job = isJob(view) ? await readJobStatus({ read, inspectLock }, view, Date.now()) : null;
-    return { job, fireTimeMs: defaultFireMs(view, Date.now()), history };
+    const job = isJob(view) ? await readJobStatus({ read, inspectLock }, view, store.nowMs()) : null;
+    return { job, fireTimeMs: defaultFireMs(view, store.nowMs()) ?? store.nowMs(), history };
   };
   return useQuery({ queryKey: [LIVE, 'job', name], queryFn: () => control(readDetail), refetchInterval: POLL_MS });
 }

@@ -1,6 +1,6 @@
 import { Button, Checkbox, Group, Input as Field, Modal, Stack, TextInput } from '@mantine/core';
-import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
+import { useAction } from '../api/use-action.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { LookAlike } from './change-list.js';
 import { putEdits } from './drafts.js';
@@ -22,7 +22,7 @@ export function AddDialog({ workspace: { namespace, draft, schemas }, onClose }:
   const input = typed ?? converted({ type: 'text', text: hints.choices?.[0] ?? '' }, hints.type ?? 'text');
   const problem = inputProblem(input);
   const isComplete = key !== '' && problem === null && !(secret && input.text === '');
-  const add = useMutation({
+  const add = useAction({
     mutationFn: async () => {
       const base = await fetchStored(namespace, key);
       if (base.revision > 0 || draft.edits.has(key)) throw new Error('This key exists. Edit it in the table.');

@@ -1,11 +1,11 @@
-import type { RolloutSummary } from '@latchkey/contracts';
 import { Button, Group, Paper, Text } from '@mantine/core';
 import { useEffect, useState, type ReactNode } from 'react';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { Notice } from '../components/tones.js';
 import { SavedNotice, useShowSaved } from '../config/saved.js';
-import { isRunning, nameOf } from '../rollouts/rollouts-api.js';
+import { nameOf } from '../rollouts/rollouts-api.js';
 import { summaryOf } from './change-list.js';
-import { changesOf, discardDraft, useDrafts } from './drafts.js';
+import { changesOf, discardDraft, updateDraft, useDrafts } from './drafts.js';
 import { ReviewDialog } from './review-dialog.js';
 import type { Workspace } from './workspace.js';
 
@@ -18,7 +18,6 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
   const [dialog, setDialog] = useState<'review' | 'discard' | null>(null);
   const showSaved = useShowSaved();
   const changes = changesOf(draft);
-  const sent = workspace.rollouts.data?.rollouts.find(({ id }) => changes.some(({ rolloutId }) => rolloutId === id));
   const close = (): void => setDialog(null);
   // Beside a new edit, the result of an earlier write would pass for the result of that edit.
   useEffect(() => {
@@ -27,11 +26,12 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
   return (
     <section aria-label="Draft" tabIndex={-1} className="draft-bar">
       <SavedNotice />
+      <AbortedEdits workspace={workspace} />
       {changes.length > 0 && (
         <Paper withBorder shadow="md" px="md" py="xs">
           <Group gap="xs">
             <Text mr="auto">
-              <b>Draft:</b> {summaryOf(changes)}. {stateOf(sent)}
+              <b>Draft:</b> {summaryOf(changes)}. Nothing is saved yet.
               {!areKept && <span className="problem"> It is too large to survive a reload.</span>}
             </Text>
             <Button variant="default" onClick={() => setDialog('discard')}>
@@ -50,16 +50,36 @@ export function DraftBar({ workspace, onRefusals }: Props): ReactNode {
           onClose={close}
         >
           <Text>You lose these changes: {summaryOf(changes)}.</Text>
-          {sent && isRunning(sent) && <Text>{nameOf(sent)} continues. To stop it, abort it.</Text>}
         </ConfirmDialog>
       )}
     </section>
   );
 }
 
-function stateOf(sent: RolloutSummary | undefined): string {
-  if (sent === undefined) return 'Nothing is saved yet.';
-  return sent.phase === 'aborted'
-    ? `${nameOf(sent)} was aborted, so the draft is kept.`
-    : `It is kept until ${nameOf(sent).toLowerCase()} has saved it.`;
+function AbortedEdits({ workspace: { namespace, draft, rollouts } }: Pick<Props, 'workspace'>): ReactNode {
+  const { sent = [], rolloutId } = draft;
+  const own = rollouts.data?.rollouts.find(({ id }) => id === rolloutId);
+  if (own?.phase !== 'aborted' || sent.length === 0) return null;
+  const restore = (): void =>
+    updateDraft(namespace, ({ edits, comment }) => ({
+      edits: new Map([...sent.map((edit) => [edit.key, edit] as const), ...edits]),
+      comment: comment || (own.comment ?? ''),
+      sent: [],
+    }));
+  return (
+    <Paper shadow="md">
+      <Notice
+        tone="warn"
+        title={`${nameOf(own)} was aborted`}
+        onClose={() => updateDraft(namespace, () => ({ sent: [] }))}
+      >
+        <Group gap="xs">
+          <Text mr="auto">Its edits are not in the draft: {summaryOf(sent)}.</Text>
+          <Button size="xs" variant="default" onClick={restore}>
+            Edit them again
+          </Button>
+        </Group>
+      </Notice>
+    </Paper>
+  );
 }

@@ -5,7 +5,7 @@ import type { PlanText } from '../rollouts/plan-text.js';
 import { changesNothing, type Edit } from './edit.js';
 
 /** The number is the format, so that a newer page does not misread the drafts of an older one. */
-const STORAGE_ITEM = `latchkey-drafts-1:${API_ROOT.pathname}`;
+const STORAGE_ITEM = `latchkey-drafts-2:${API_ROOT.pathname}`;
 
 export type Draft = {
   readonly edits: ReadonlyMap<string, Edit>;
@@ -13,6 +13,8 @@ export type Draft = {
   /** The plan that this tab last typed, and the roll-out that it last started. Both outlive the edits. */
   readonly plan?: PlanText;
   readonly rolloutId?: number;
+  /** The edits of that roll-out. They have left the draft, so that no later save takes them along unasked. */
+  readonly sent?: readonly Edit[];
 };
 type Drafts = {
   readonly byNamespace: ReadonlyMap<string, Draft>;
@@ -109,6 +111,7 @@ function store(byNamespace: Drafts['byNamespace']): boolean {
       ...draft,
       namespace,
       edits: [...draft.edits.values()].map(withoutSecret),
+      sent: draft.sent?.map(withoutSecret) ?? [],
     })),
   };
   try {

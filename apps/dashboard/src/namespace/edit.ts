@@ -28,8 +28,6 @@ export type Edit = {
   readonly secret: boolean;
   /** Also deletes the keys below. */
   readonly replace?: boolean;
-  /** The check or roll-out with which it was last sent. */
-  readonly rolloutId?: number;
 };
 
 export const shownText = ({ json, secret }: Stored): string => (secret ? MASK : (json ?? ''));

@@ -1,8 +1,9 @@
 import type { RolloutPlan } from '@latchkey/contracts';
 import { Button, Checkbox, FileInput, Group, Loader, Modal, NativeSelect, Stack, Text, TextInput } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
-import { useMutation, useQuery } from '@tanstack/react-query';
+import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
+import { useAction } from '../api/use-action.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { useShowSaved } from '../config/saved.js';
 import { useNote } from '../config/settings-api.js';
@@ -93,10 +94,10 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
   const [hasConsent, setConsent] = useState(false);
   const note = useNote(comment);
   const showSaved = useShowSaved();
-  const direct = useMutation({
+  const direct = useAction({
     mutationFn: (rollout: RolloutPlan | undefined) => importDirectly(namespace, plan, { ...note, rollout }),
-    onSuccess: ({ rolloutId, revision, warningDetails }) => {
-      showSaved({ namespace, revision, rolloutId, warnings: warningDetails });
+    onSuccess: ({ rolloutId, revision, warningDetails, notes }) => {
+      showSaved({ namespace, revision, rolloutId, warnings: warningDetails, notes });
       if (rolloutId !== undefined) navigate('config', namespace, { tab: 'rollouts' });
       onClose();
     },
@@ -105,7 +106,7 @@ function Preview({ workspace, plan, comment, onOutdated, onClose }: PreviewProps
   const hasSecrets = edits.some(({ secret, input }) => secret && input !== null);
   // Only an import with secrets is checked here, because it is saved directly. Any other goes into the draft, which the
   // review checks.
-  const verdicts = usePlan(edits, () => askAboutImport(namespace, plan), hasSecrets);
+  const verdicts = usePlan(edits, (timeoutMs) => askAboutImport(namespace, plan, timeoutMs), hasSecrets);
   const retypedCount = hasSecrets ? edits.filter((edit) => typeChangesOf(edit).length > 0).length : 0;
   const replacedCount = edits.filter(({ key }) => draft.edits.has(key)).length;
   const addToDraft = (): void => {

@@ -74,12 +74,12 @@ async function planOf(namespace: string, fields: object): Promise<ImportPlan> {
   return { fields, edits, warnings, notes };
 }
 
-export async function askAboutImport(namespace: string, { fields }: ImportPlan): Promise<Plan> {
+export async function askAboutImport(namespace: string, { fields }: ImportPlan, timeoutMs: number): Promise<Plan> {
   const {
     warningDetails = [],
     instances = [],
     accepted = false,
-  } = await postImport(namespace, { ...fields, dryRun: true, check: true });
+  } = await postImport(namespace, { ...fields, dryRun: true, check: true, timeoutMs });
   return { warnings: warningDetails, instances, accepted };
 }
 

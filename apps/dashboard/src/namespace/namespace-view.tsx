@@ -1,6 +1,7 @@
-import { Anchor, Group, Tabs, Text, Title } from '@mantine/core';
+import { Anchor, Box, Group, Tabs, Text, Title } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
 import { Tag } from '../components/tones.js';
+import { PurgeButton } from '../config/purge-button.js';
 import { SettingView } from '../config/setting-view.js';
 import { formatCount } from '../format.js';
 import { ProblemNotice } from '../problems/problems-panel.js';
@@ -65,6 +66,11 @@ export function NamespaceView({ namespace, openKey }: Props): ReactNode {
           {namespace}
         </Title>
         {!workspace.canWrite && <Tag tone="plain">{workspace.canEdit ? 'plan only' : 'read only'}</Tag>}
+        {workspace.canWrite && openKey === null && (
+          <Box ml="auto">
+            <PurgeButton namespace={namespace} name={null} />
+          </Box>
+        )}
       </Group>
       <ProblemNotice kind="setting" name={namespace} />
       <Tabs value={tab.id} onChange={open}>

@@ -4,14 +4,18 @@ import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import type * as z from 'zod';
 import type { Plan as PlanResponse } from '../../../server/src/config/config.schemas.js';
+import { queryClient } from '../api/queries.js';
 import { Paged } from '../components/listing.js';
 import { Panel } from '../components/panel.js';
 import { Notice, Tag } from '../components/tones.js';
-import { Warnings } from '../config/warnings.js';
+import { Notes, Warnings } from '../config/warnings.js';
 import { counted, formatCount } from '../format.js';
 
 const PAGE_SIZE = 10;
 const MAX_FINDINGS = 5;
+/** A plan arrives once all instances have answered, so the shortest round that a node allows comes first: a silent one must not hide a rejection. */
+const FIRST_ROUND_MS = 2_000;
+const LAST_ROUND_MS = 10_000;
 /** Worst first. */
 const VERDICTS = [
   ['rejected', 'bad', 'rejected'],
@@ -22,15 +26,23 @@ const VERDICTS = [
 ] as const;
 
 export type ConfigPlan = z.output<typeof PlanResponse>;
-export type Plan = Pick<ConfigPlan, 'warnings' | 'instances' | 'accepted'>;
+export type Plan = Pick<ConfigPlan, 'warnings' | 'notes' | 'instances' | 'accepted'>;
 
 /** Asks once for each `subject`, not at every poll, because a plan runs the validators of all instances. */
 export function usePlan<Result extends Plan>(
   subject: unknown,
-  ask: () => Promise<Result>,
+  ask: (timeoutMs: number) => Promise<Result>,
   isPossible: boolean,
 ): UseQueryResult<Result> {
-  return useQuery({ queryKey: ['plan', subject], queryFn: ask, enabled: isPossible, staleTime: Infinity });
+  const queryKey = ['plan', subject];
+  const queryFn = async ({ signal }: { readonly signal: AbortSignal }): Promise<Result> => {
+    const plan = await ask(FIRST_ROUND_MS);
+    const instances = plan.instances.filter(({ verdict }) => verdict !== 'silent');
+    if (signal.aborted || instances.length === plan.instances.length) return plan;
+    queryClient.setQueryData(queryKey, { ...plan, instances });
+    return ask(LAST_ROUND_MS);
+  };
+  return useQuery({ queryKey, queryFn, enabled: isPossible, staleTime: Infinity });
 }
 
 export function PlanView({ query }: { readonly query: UseQueryResult<Plan> }): ReactNode {
@@ -43,24 +55,28 @@ export function PlanView({ query }: { readonly query: UseQueryResult<Plan> }): R
   );
   return (
     <Panel title="Plan" actions={again}>
-      {isFetching ? (
+      {isFetching && (
         <Group gap="xs" role="status">
           <Loader size="xs" /> Asking the instances…
         </Group>
-      ) : plan === undefined || error !== null ? (
+      )}
+      {error !== null && !isFetching ? (
         <Notice tone="bad" title="There is no plan">
-          <Text lineClamp={3}>{error?.message}</Text>
+          <Text lineClamp={3}>{error.message}</Text>
         </Notice>
       ) : (
-        <>
-          <Warnings warnings={plan.warnings} />
-          {plan.instances.length === 0 && (
-            <Text c="dimmed">No running instance reads this namespace, so none has checked the change.</Text>
-          )}
-          <Paged items={servicesOf(plan.instances)} size={PAGE_SIZE}>
-            {(page) => page.map(([name, instances]) => <Service key={name} name={name} instances={instances} />)}
-          </Paged>
-        </>
+        plan && (
+          <>
+            <Warnings warnings={plan.warnings} />
+            <Notes notes={plan.notes} />
+            {plan.instances.length === 0 && !isFetching && (
+              <Text c="dimmed">No running instance reads this namespace, so none has checked the change.</Text>
+            )}
+            <Paged items={servicesOf(plan.instances)} size={PAGE_SIZE}>
+              {(page) => page.map(([name, instances]) => <Service key={name} name={name} instances={instances} />)}
+            </Paged>
+          </>
+        )
       )}
     </Panel>
   );

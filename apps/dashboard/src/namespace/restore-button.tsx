@@ -19,7 +19,10 @@ export function RestoreButton({ namespace, origin }: Props): ReactNode {
   if (revision === null) return null;
   const path = `${namespace}/${key}`;
   const restore = async (): Promise<void> =>
-    showSaved({ ...(await restoreSetting({ path, current: undefined, note }, { type: 'set', revision })), namespace });
+    showSaved({
+      ...(await restoreSetting({ path, current: undefined, note }, { type: 'set', revision }, true)),
+      namespace,
+    });
   return (
     <>
       <Button size="compact-sm" variant="default" aria-label={`Restore ${key}`} onClick={() => setOpen(true)}>

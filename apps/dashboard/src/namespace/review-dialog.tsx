@@ -1,8 +1,8 @@
 import type { RolloutPlan } from '@latchkey/contracts';
 import { Modal, Stack, Text, TextInput } from '@mantine/core';
-import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import { hasCode, request } from '../api/request.js';
+import { useAction } from '../api/use-action.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Notice } from '../components/tones.js';
 import { useShowSaved } from '../config/saved.js';
@@ -32,11 +32,11 @@ export function ReviewDialog({ workspace, onRefusals, onClose }: Props): ReactNo
   const note = useNote(draft.comment);
   const [consentedCount, setConsentedCount] = useState(0);
   const returnToPanel = useFocusRestore();
-  const ask = (edits: readonly Edit[]): Promise<ConfigPlan> =>
-    request(`${namespaceRoute(namespace)}/-/plan`, { method: 'POST', body: changesBody(edits, {}) });
-  const plan = usePlan(review.subject, () => review.send(ask), !review.isBlocked);
+  const ask = (edits: readonly Edit[], timeoutMs: number): Promise<ConfigPlan> =>
+    request(`${namespaceRoute(namespace)}/-/plan`, { method: 'POST', body: changesBody(edits, { timeoutMs }) });
+  const plan = usePlan(review.subject, (timeoutMs) => review.send((edits) => ask(edits, timeoutMs)), !review.isBlocked);
   const showSaved = useShowSaved();
-  const save = useMutation({
+  const save = useAction({
     mutationFn: (rollout: RolloutPlan | undefined) =>
       review.send((edits) => sendDraft(workspace, edits, note, rollout)),
     onSuccess: (saved) => {

@@ -1,8 +1,8 @@
 import { Button, Group, Input, Modal, Stack, TextInput } from '@mantine/core';
 import { useWindowEvent } from '@mantine/hooks';
-import { useMutation } from '@tanstack/react-query';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
 import { request, withJson } from '../api/request.js';
+import { useAction } from '../api/use-action.js';
 import { useFocusRestore } from '../components/confirm-dialog.js';
 import { Diff } from '../config/diff.js';
 import { namespaceRoute, textOf } from '../config/settings-api.js';
@@ -42,7 +42,7 @@ export function SchemaDialog({ namespace, base, onClose }: Props): ReactNode {
   const isChanged = json !== seen;
   useFocusRestore();
   useWindowEvent('beforeunload', (event) => isChanged && event.preventDefault());
-  const save = useMutation({
+  const save = useAction({
     mutationFn: async () => {
       if (JSON.parse(json) === null) throw new Error('null is not a schema. To remove one, choose Remove.');
       await replaceSchema(namespace, prefix, { seen, json });

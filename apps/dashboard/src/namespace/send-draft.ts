@@ -24,10 +24,7 @@ export async function sendDraft(
     return { ...written, namespace };
   }
   const { id, ...started } = await request<Written & { id: number }>(`${route}/rollouts`, options);
-  updateDraft(namespace, () => ({
-    rolloutId: id,
-    edits: new Map(edits.map((edit) => [edit.key, { ...edit, rolloutId: id }])),
-  }));
+  updateDraft(namespace, () => ({ rolloutId: id, sent: edits, edits: new Map() }));
   await rollouts.refetch();
   navigate('config', namespace, { tab: 'rollouts' });
   return { ...started, namespace, rolloutId: id };

@@ -16,8 +16,7 @@ export function useCatchUp({ namespace, draft, settings: { data: settings }, rol
       if (!isOutdated(edit, current)) continue;
       const next = rebased(edit, current);
       if (changesNothing(next)) stored.push(edit.key);
-      // `SentDrafts` ends an edit that is still as it was sent.
-      else if (own && edit.rolloutId !== own.id && isWrittenBy(own, edit, current)) followers.push(next);
+      else if (own && isWrittenBy(own, edit, current)) followers.push(next);
     }
     if (stored.length > 0) dropEdits(namespace, stored);
     if (followers.length > 0) putEdits(namespace, followers);

@@ -18,7 +18,8 @@ import { WORDING } from './wording.js';
 const PARTITIONS = 'partitions/';
 
 export function QueuesPage({ space }: { readonly space: WireQueueSpace }): ReactNode {
-  const [search, setSearch] = useState('');
+  const [typed, setTyped] = useState('');
+  const search = typed.trim();
   const { name: selected } = useRoute();
   const words = WORDING[space];
   const stuck = useProblemsOf('lock');
@@ -33,7 +34,10 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
       </Empty>
     );
   return (
-    <Panel title={words.list} actions={<SearchBox label={`Search ${space}`} onSearch={setSearch} />}>
+    <Panel
+      title={words.list}
+      actions={<SearchBox label={`Search ${space}`} onSearch={(_text, name) => setTyped(name)} />}
+    >
       <Listing<QueueSummary>
         path={space}
         search={search}
@@ -75,8 +79,8 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
         )}
       </Listing>
       {search !== '' && (
-        <Anchor size="sm" ta="center" className="wrap" href={hrefOf(space, search)}>
-          Open the history of “{search}”
+        <Anchor size="sm" ta="center" className="wrap" href={hrefOf(space, typed)}>
+          Open the history of “{typed}”
         </Anchor>
       )}
       {selected !== '' && <QueueDrawer key={selected} space={space} name={selected} />}

@@ -9,7 +9,7 @@ import { Panel } from '../components/panel.js';
 import { Notice } from '../components/tones.js';
 import { Differences } from '../config/differences.js';
 import { Outcome, useSaved } from '../config/saved.js';
-import { Warnings } from '../config/warnings.js';
+import { Notes, Warnings } from '../config/warnings.js';
 import { counted, formatCount, formatDuration, formatTime } from '../format.js';
 import { labelTexts } from '../instances/instance-name.js';
 import { RolloutProgress } from './rollout-progress.js';
@@ -94,14 +94,16 @@ function State({ status }: { readonly status: RolloutStatus }): ReactNode {
     endedBy !== null &&
     `Promoted by hand${endedBy && ` (${endedBy})`} before stage ${stage} of ${stages.length} had finished. ` +
       `${formatCount(appliedCount)} of ${counted(instanceCount, 'instance')} had applied the change.`;
-  if (revision !== null) return <Outcome saved={{ namespace, revision, warnings }} caveat={byHand} />;
+  const notes = (start?.rolloutId === id && start.notes) || [];
+  if (revision !== null) return <Outcome saved={{ namespace, revision, warnings, notes }} caveat={byHand} />;
   return (
     <>
       <Warnings warnings={warnings} />
+      <Notes notes={notes} />
       {abort === null ? (
         <RolloutProgress status={status} />
       ) : (
-        <Notice tone="bad" title="Aborted, so the change was not saved">
+        <Notice tone="bad" title="Aborted, so it saved nothing">
           {abort.message}
         </Notice>
       )}

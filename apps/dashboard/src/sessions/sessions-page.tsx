@@ -1,7 +1,9 @@
 import type { SessionSummary } from '@latchkey/contracts';
-import { Group, Text } from '@mantine/core';
+import { Button, Group, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
 import { useAuth } from '../api/queries.js';
+import { request } from '../api/request.js';
+import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { DataTable } from '../components/data-table.js';
 import { Listing } from '../components/listing.js';
 import { NameLink } from '../components/name-link.js';
@@ -19,6 +21,7 @@ export function SessionsPage(): ReactNode {
 
 function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactNode {
   const [search, setSearch] = useState(initialSearch);
+  const [ending, setEnding] = useState<SessionSummary | null>(null);
   const { enabled, admin } = useAuth().data ?? {};
   const empty = (
     <Empty title={admin === false ? 'No sessions of this identity' : 'No sessions'}>
@@ -56,10 +59,34 @@ function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactN
                     )}
                   </Group>
                 ),
+              Action: (session) => (
+                <Button
+                  size="compact-sm"
+                  variant="default"
+                  aria-label={`End session ${session.id}`}
+                  onClick={() => setEnding(session)}
+                >
+                  End…
+                </Button>
+              ),
             }}
           />
         )}
       </Listing>
+      {ending && (
+        <ConfirmDialog
+          title={`End session ${ending.id}?`}
+          confirmLabel="End session"
+          action={() => request(`leases/${ending.id}`, { method: 'DELETE' })}
+          onClose={() => setEnding(null)}
+        >
+          {ending.instance && <InstanceName {...ending.instance} lease={ending.id} />}
+          <Text c="dimmed">
+            It loses all of its locks, places in queues, leaderships and keys. Its process goes on, may still be
+            working, and can open a new session.
+          </Text>
+        </ConfirmDialog>
+      )}
     </Panel>
   );
 }

@@ -1,3 +1,4 @@
+import type { MemberHealth } from '@latchkey/contracts';
 import { Text } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { ownMember, useCluster } from '../api/queries.js';
@@ -29,9 +30,19 @@ function useProblem(): Problem | null {
   }
   if (typeof own?.report?.notReady === 'string') return stale(`${nodeId} is not ready: ${own.report.notReady}.`);
   const lag = own?.lagEntries ?? 0;
-  return lag > MAX_HEALTHY_LAG_ENTRIES
-    ? stale(`${nodeId} is ${formatCount(lag)} log entries behind the leader.`)
-    : null;
+  if (lag > MAX_HEALTHY_LAG_ENTRIES) return stale(`${nodeId} is ${formatCount(lag)} log entries behind the leader.`);
+  return troubleOf(members);
+}
+
+/** The data is fresh, but the cluster may not survive another failure. */
+function troubleOf(members: readonly MemberHealth[]): Problem | null {
+  const causes = members.flatMap(({ id, reachable, report }) => {
+    if (!reachable) return `${id} is unreachable.`;
+    return typeof report?.notReady === 'string' ? `${id} is not ready: ${report.notReady}.` : [];
+  });
+  if (causes.length === 0) return null;
+  const text = `${causes.join(' ')} The cluster works for as long as a majority of its voters does.`;
+  return { tone: 'bad', title: 'Degraded', text };
 }
 
 export function FreshnessBadge(): ReactNode {

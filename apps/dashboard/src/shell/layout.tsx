@@ -33,7 +33,6 @@ import { JobsPage } from '../jobs/jobs-page.js';
 import { QueuesPage } from '../queues/queues-page.js';
 import { SessionsPage } from '../sessions/sessions-page.js';
 import { restoreDrafts, useUnsavedDrafts } from '../namespace/drafts.js';
-import { SentDrafts } from '../namespace/sent-drafts.js';
 import { Brand } from './brand.js';
 import { FreshnessBadge, FreshnessNotice } from './freshness.js';
 import { hrefOf, useRoute } from './route.js';
@@ -106,7 +105,6 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
         </Group>
         <FreshnessNotice />
         {page.content}
-        <SentDrafts />
       </Stack>
     </div>
   );

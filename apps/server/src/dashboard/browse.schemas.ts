@@ -77,7 +77,11 @@ export const BrowseChangesResponse = pageOf(SettingSummary);
 export const BrowseSessionsResponse = pageOf(
   z.object({ id: leaseId, instance, identity, ttlMs: z.int(), keyCount: z.int(), keys: z.array(z.string()) }),
 );
-export const GetActivityResponse = z.object({ nodeId: z.string(), samples: z.array(ActivitySample) });
+export const GetActivityResponse = z.object({
+  nodeId: z.string(),
+  nowMs: z.number(),
+  samples: z.array(ActivitySample),
+});
 export const BrowseSyncedResponse = pageOf(
   z.object({
     key: z.string(),

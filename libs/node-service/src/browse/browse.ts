@@ -115,11 +115,13 @@ export class Browse {
   }
 
   async activity(principal: Principal): Promise<ActivityResult> {
-    const { node, access } = this.parts;
+    const { node, access, clock } = this.parts;
     await access.authorize(principal, []);
     if (node.replica.status().leaderId === null) return this.ownActivity();
     try {
-      return JSON.parse(new TextDecoder().decode(await node.askLeader('activity', new Uint8Array())));
+      const answer = await node.askLeader('activity', new Uint8Array());
+      // A leader of 1.0 sends no time.
+      return { nowMs: Math.round(clock.wallTimeMs()), ...JSON.parse(new TextDecoder().decode(answer)) };
     } catch (error) {
       if (errorBodyOfReplica(error) === null) throw error;
       return this.ownActivity();
@@ -137,7 +139,12 @@ export class Browse {
   }
 
   private ownActivity(): ActivityResult {
-    return { nodeId: this.parts.node.replica.status().nodeId, samples: this.activityLog.samples() };
+    const { node, clock } = this.parts;
+    return {
+      nodeId: node.replica.status().nodeId,
+      nowMs: Math.round(clock.wallTimeMs()),
+      samples: this.activityLog.samples(),
+    };
   }
 
   private async run<Result>(

@@ -7,7 +7,7 @@ import { matcherOf, pageOf, scan, sorted, type ListingContext, type PageRequest 
 
 const MAX_LISTED_KEYS = 5;
 
-/** Leases, except those of timed holds, in the order of their ids. The search covers ids, identities, and the names, hosts and labels of instances. */
+/** Leases, except those of timed holds, in the order of their ids. The search covers ids, identities, and the names, hosts, pids and labels of instances. */
 export async function listSessions(
   { reader, clock, viewer }: ListingContext,
   page: PageRequest,
@@ -39,7 +39,7 @@ export async function listSessions(
 const searchText = (instance: StoredInstance | null): string =>
   instance === null
     ? ''
-    : `${instance.name}@${instance.host} ${instance.labels.map((pair) => pair.join('=')).join(' ')}`;
+    : `${instance.name}@${instance.host}, pid ${instance.pid} ${instance.labels.map((pair) => pair.join('=')).join(' ')}`;
 
 /** The first few keys in order, found without sorting them all, because a lease may have a million. */
 function firstKeys(keys: Iterable<string>): readonly string[] {
