@@ -4,7 +4,7 @@ import type { Contact } from '@latchkey/replica';
 import { eventLoopScheduler } from '@latchkey/scheduler';
 import type { ForwardedClient } from '../../auth/forwarded-clients.js';
 import { dial } from './dial.js';
-import { LINK_BEAT_MS, MAX_ADDRESSES, MAX_MISSED_BEATS } from './limits.js';
+import { LINK_BEAT_MS, MAX_ADDRESSES, MAX_MISSED_BEATS, TUNNEL_TIMEOUT_MS } from './limits.js';
 import type { Report } from './messages.js';
 import type { TunnelKeys } from './tunnel-keys.js';
 
@@ -12,6 +12,8 @@ const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 1_000;
 /** A process that has ended is replaced sooner than this, and is not worth a warning. */
 const WARN_AFTER_MS = 1_000;
+/** The warning is logged once, so it waits for the reason of each address. A dial has three steps. */
+const MAX_WAIT_FOR_REASONS_MS = 3 * TUNNEL_TIMEOUT_MS;
 const DIAL_COST_MS = 0.5;
 const REMEDY =
   "Let the processes reach each other's client port: set LATCHKEY_CLIENT_HOST so that each listens beyond loopback, " +
@@ -67,7 +69,9 @@ export class Target {
 
   /** Logs once for each time that the link is down for more than a moment. */
   warnIfUnreachable(): void {
-    if (this.link !== null || this.hasWarned || performance.now() - this.downSinceMs < WARN_AFTER_MS) return;
+    if (this.link !== null || this.hasWarned) return;
+    const hasReasons = this.contact.addresses.slice(0, MAX_ADDRESSES).every((address) => this.failures.has(address));
+    if (performance.now() - this.downSinceMs < (hasReasons ? WARN_AFTER_MS : MAX_WAIT_FOR_REASONS_MS)) return;
     this.hasWarned = true;
     const tried = this.contact.addresses.map((address) => `${address} (${this.failures.get(address) ?? 'no answer'})`);
     this.options.logger.warn(`cannot reach the active process at ${tried.join(', ')}. ${REMEDY}`);
