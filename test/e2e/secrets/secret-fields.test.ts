@@ -131,8 +131,19 @@ describe('an object with a field that is stored as a secret', () => {
       { key: 'db', value: {} },
       { key: 'db/password', value: 'new', ...SECRET },
     ]);
-    await callNode(cluster.url('n1'), 'POST', `/v1/config/${config.namespace}/db/rollback`, { revision });
+    const answer = await callNode(cluster.url('n1'), 'POST', `/v1/config/${config.namespace}/db/rollback`, { revision });
+    expect(answer.status).toBe(200);
     expect(await valuesOf(config)).toEqual({ db: { host: 'b' }, 'db/password': 'new' });
+  });
+
+  it('is rolled back with a note on a secret that has changed below it', async () => {
+    const config = await namespaceWith({}, {});
+    const { revision } = await config.set('db', { host: 'a' });
+    await config.set('db', { host: 'b' });
+    await config.set('db/password', 'new', SECRET);
+    const { notes } = await config.rollback('db', { toRevision: revision });
+    expect(notes).toMatchObject([{ code: 'SECRET_KEPT', keys: ['db/password'] }]);
+    expect(await valuesOf(config)).toEqual({ db: { host: 'a' }, 'db/password': 'new' });
   });
 });
 

@@ -27,6 +27,7 @@ import { heldVersions } from './setting-history.js';
 import { differences, versionAt, type Snapshot } from './snapshots.js';
 import { refuseHalfRollback } from './undo/rest-of-commit.js';
 import type { RunCall } from '../requests/handler.js';
+import { unchangedNote } from '../secrets/keep-secrets.js';
 import { restorable } from '../secrets/past-secrets.js';
 
 /**
@@ -66,7 +67,7 @@ export async function rollBackKey(
   const isSealed = value !== null && plain !== undefined && isSecretValue(value) && !isSecretValue(plain);
   if (value === null && mustExist)
     throw wireError('KEY_NOT_FOUND', `the key did not exist at revision ${targetRevision}`);
-  await schedulerOf(parts.clock).share(checkRollbackScope(reader, request, earlier.size === 0));
+  const secretsBelow = await schedulerOf(parts.clock).share(checkRollbackScope(reader, request, earlier.size === 0));
   const write = {
     ...fields,
     value,
@@ -101,7 +102,7 @@ export async function rollBackKey(
     call,
     settings,
     changes,
-    notes: spared,
+    notes: unchangedNote([...new Set([...spared.flatMap(({ keys }) => keys), ...secretsBelow])]),
     command: submitted,
     store,
     names,
