@@ -101,13 +101,15 @@ export class TypeComparison {
 
   private compareProperties(before: ts.Type, after: ts.Type, direction: Direction): string[] {
     const [released, current] = [this.publicProperties(before), this.publicProperties(after)];
+    // A program cannot implement a class with private members, so it passes only instances that the SDK gave it.
+    if (direction === 'input' && released.size < before.getProperties().length)
+      return this.compareProperties(before, after, 'output');
     const breaks = [...released].flatMap(([name, property]) => {
       const match = current.get(name);
       if (match === undefined) return [`.${name}: removed`];
       return under(`.${name}`, this.breaks(this.typeOf(property), this.typeOf(match), direction));
     });
-    // A program cannot implement a class with private members, so it passes only instances that the SDK made.
-    if (direction !== 'input' || released.size < before.getProperties().length) return breaks;
+    if (direction !== 'input') return breaks;
     const required = [...current].filter(([name, property]) => isRequired(property) && !isRequired(released.get(name)));
     return [...breaks, ...required.map(([name]) => `.${name}: now required`)];
   }
