@@ -11,6 +11,8 @@ export class TrafficMeter extends TcpProxy {
   static async before(databaseUrl: string): Promise<TrafficMeter> {
     const url = new URL(databaseUrl);
     const meter = new TrafficMeter(await loopbackServer(), Number(url.port));
+    // An attempt at TLS that the server declines is a connection, but no login.
+    if (!url.searchParams.has('sslmode')) url.searchParams.set('sslmode', 'disable');
     meter.databaseUrl = Object.assign(url, { port: String(meter.port) }).href;
     return meter;
   }

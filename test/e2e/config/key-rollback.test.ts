@@ -136,7 +136,7 @@ it.each([undefined, { stages: [], ifRunning: true }])(
     const { namespace } = await setting();
     await latchkey.config(`${namespace}-later`).set('a', 0);
     using _live = await latchkey.layers([namespace, `${namespace}-later`]).live('a');
-    const body = { format: 'json', content: '{"a": 1}', rollout };
+    const body = { format: 'json', content: '{"a": 1}', rollout, force: true };
     const send = () => http('POST', `/v1/config/${namespace}/-/import`, body, { 'idempotency-key': namespace });
     const first = (await send()).body;
     expect(first).toMatchObject({ changes: [{ key: 'a' }], warningDetails: [{ code: 'SHADOWED' }] });

@@ -79,7 +79,7 @@ describe('an instance in the SDK', () => {
     [{ a: 'x'.repeat(129) }, '128 bytes'],
     [{ ['x'.repeat(65)]: '' }, 'at most 64'],
     [Object.fromEntries(Array.from({ length: 17 }, (_, index) => [index, ''])), 'more than 16'],
-    [new Map([['a', 'b']]), 'plain object'],
+    [new Map([['a', 'b']]), 'labels must be an object, but is a Map'],
     [null, 'must be an object'],
   ])('refuses wrong labels before it connects: %#', async (labels, message) => {
     await expect(connect({ endpoints: ['127.0.0.1:1'], labels: labels as never })).rejects.toMatchObject({

@@ -89,7 +89,8 @@ it('takes null for no tokens, and as many as the limit', async () => {
   const lease = await grant();
   const client = await StockClient.connect(cluster.url('n1'));
   expect(await client.call('lease:keepalive', { id: lease, holding: null })).not.toHaveProperty('lost');
-  for (const body of [null, [], 3, {}, { holding: null }]) expect((await renew('n1', lease, body)).status).toBe(200);
+  for (const body of [undefined, {}, { holding: null }]) expect((await renew('n1', lease, body)).status).toBe(200);
+  for (const body of [null, [], 3]) expect((await renew('n1', lease, body)).status).toBe(400);
   expect(
     await lost(
       lease,

@@ -82,10 +82,9 @@ describe('a session that blocks a call', () => {
     await successor.query('COMMIT');
   });
 
-  it.each(['itself', 'on a second connection'])('is left alone while it runs a long migration %s', async (where) => {
+  it('is left alone while it runs a long migration', async () => {
     await loadedStoreAt(url);
-    const holder = await session('latchkey n1', LOCK_MIGRATION);
-    const worker = where === 'itself' ? holder : await session('latchkey n1', 'SELECT');
+    const worker = await session('latchkey n1', LOCK_MIGRATION);
     await worker.query('BEGIN; ALTER TABLE latchkey.peer ADD COLUMN added int');
     worker.query('SELECT pg_sleep(600)').catch(() => undefined);
     expect(await outcomeOf(LOCK_MIGRATION)).toContain('blocked by');

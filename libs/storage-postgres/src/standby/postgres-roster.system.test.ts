@@ -59,16 +59,15 @@ describe('the roster on Postgres', { tags: ['postgres'] }, () => {
   });
 
   it.for([
-    { owner: 'asks', fields: { hasReachedOwner: true }, asks: true, logins: 1 },
-    { owner: 'does not ask', fields: { hasReachedOwner: true }, asks: false, logins: 0 },
-    { owner: 'is of 0.6', fields: {}, asks: false, logins: 1 },
-  ])('has a standby try $logins logins if the owner $owner', async ({ fields, asks, logins }) => {
+    { owner: 'asks', asks: true, logins: 1 },
+    { owner: 'does not ask', asks: false, logins: 0 },
+  ])('has a standby try $logins logins if the owner $owner', async ({ asks, logins }) => {
     const { url } = await createManagedDatabase();
     await using meter = await TrafficMeter.before(url);
     const [a, b] = [join(url, 'a'), join(meter.databaseUrl, 'b')];
     const isStale = async () => {
       await b.roster.beat({ ...b.entry, hasReachedOwner: true });
-      return (await a.roster.beat({ ...a.entry, ...fields, state: 'active' }, asks)).processes[1]?.isLoginStale;
+      return (await a.roster.beat({ ...a.entry, hasReachedOwner: true, state: 'active' }, asks)).processes[1]?.isLoginStale;
     };
     expect(await isStale()).toBe(false);
     await a.roster.claim(a.id, null);

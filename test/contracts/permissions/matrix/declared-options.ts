@@ -37,6 +37,7 @@ const READ_HEADERS = ['if-match', 'if-none-match', 'accept'];
 /** Of all events: the node's "unknown field" sorts out those of other events. */
 const MESSAGE_FIELDS = new Set(
   Object.values({ ...config, ...connection, ...elections, ...leases, ...locks })
+    .filter((each) => typeof each === 'function')
     .filter(({ name }) => name.endsWith('Message'))
     .flatMap((dto) =>
       getMetadataStorage()

@@ -41,7 +41,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
   const samples: Readonly<Record<string, readonly Sample[]>> = {
     accept: plain('text/event-stream'),
     after: plain(lease),
-    all: plain(true),
+    'all partial': plain(true),
     'action author caller comment identity reason search': plain('someone'),
     'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision unchangedSince': revisions,
     // A folder needs `plan` only to ask a running instance, which e2e/sync/services.release.test.ts checks.
@@ -64,7 +64,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     'candidate force grouped isCut keysOnly layered mustExist problemsFirst prune reveal shutdown snapshot stayQueued':
       plain(true),
     format: plain('yaml'),
-    'compare defaulted failure grants masked readers success unused': plain([]),
+    'compare declared defaulted failure grants masked readers success unused': plain([]),
     historyId: plain('1'),
     holding: [...plain([fencingToken]), ofCaller([fencingToken])],
     id: plain(id === 'rolloutStatus' ? 1 : `1${randomBytes(8).toString('hex').slice(1)}`),
