@@ -26,7 +26,7 @@ export type LockOptions<Sql extends SqlRunner = SqlRunner> = {
   readonly reentrant?: boolean | undefined;
   /** Keeps the lock unavailable for this long if the holder's session expires: 100 to 60,000, or 0 (the default). */
   readonly lockDelayMs?: number | undefined;
-  /** How long a request that closes a cycle waits, in case the cycle ends, before it fails with `DeadlockError`. Default 0. */
+  /** How long a request that closes a cycle waits, in case the cycle ends, before it fails with `DeadlockError`. Default 0, at which a nested `lock(name)` for the same name still waits 1 s. */
   readonly deadlockTimeoutMs?: number | undefined;
 };
 

@@ -7,6 +7,9 @@ import type { QueueClient } from './queue-client.js';
 const NESTED_ADVICE =
   'The enclosing call holds this lock: pass { reentrant: true } to share it, or use detached() for a task that it does not await';
 
+/** A task that a function starts for its own lock and does not await, such as an event's listener, only needs it to return. */
+const OWN_LOCK_TIMEOUT_MS = 1_000;
+
 /** Whether holding `held` gives everything that `wanted` asks for. */
 export function covers(held: EntryTarget, wanted: EntryTarget): boolean {
   const names = namesOf(held);
@@ -39,8 +42,10 @@ export async function acquireNested(
     }
   }
   const heldTokens = chain.slice(-MAX_HELD_TOKENS).map(({ fencingToken }) => fencingToken);
+  const isOwnLock = chain.some(({ parts }) => covers(parts, request));
+  const timeoutMs = deadlockTimeoutMs || (isOwnLock && request.kind === undefined ? OWN_LOCK_TIMEOUT_MS : 0);
   const withAdvice = (error: unknown): unknown =>
-    error instanceof DeadlockError && chain.some(({ parts }) => covers(parts, request))
+    error instanceof DeadlockError && isOwnLock
       ? new DeadlockError(`${error.message}. ${NESTED_ADVICE}`, { details: error.details })
       : error;
   const wait = (waitMs: number, holding: readonly number[]): Promise<HeldEntry> =>
@@ -48,11 +53,11 @@ export async function acquireNested(
   try {
     return await wait(leftMs(), heldTokens);
   } catch (error) {
-    if (deadlockTimeoutMs === 0 || !hasCode(error, 'DEADLOCK')) throw withAdvice(error);
+    if (timeoutMs === 0 || !hasCode(error, 'DEADLOCK')) throw withAdvice(error);
   }
   try {
     // Half of the wait at most, so that the deadlock is reported before the other callers in the cycle time out.
-    return await wait(Math.min(deadlockTimeoutMs, leftMs() / 2), []);
+    return await wait(Math.min(timeoutMs, leftMs() / 2), []);
   } catch (error) {
     if (!hasCode(error, 'LOCK_WAIT_TIMEOUT')) throw error;
   }
