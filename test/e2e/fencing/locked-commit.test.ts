@@ -203,7 +203,8 @@ it('fails in a transaction whose end it cannot see, unless the method checks a f
     }
   }
   const { accounts } = await start(TransactionHost);
-  await expect(inPg((sql) => accounts.run(null, () => deposit(sql)))).rejects.toThrow('must roll back');
+  const refusal = { message: expect.stringContaining('must roll back'), hasRun: true };
+  await expect(inPg((sql) => accounts.run(null, () => deposit(sql)))).rejects.toMatchObject(refusal);
   const checked = (sql: SqlRunner) => sql.query(fenceSql(fence(currentLock().fencingToken))).then(() => deposit(sql));
   await eightTimes(() => inPg((sql) => accounts.run(null, () => checked(sql))));
   expect(await balance()).toBe(8);

@@ -3,6 +3,7 @@ import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { CHECKED_HOLDS } from '../../fencing/fence-check.js';
 import { enclosingFrames, withFrames, type Frame } from '../../locks/call-chain.js';
 import { namesOf } from '../../locks/entry-request.js';
+import { afterRun } from '../../locks/interrupted-run.js';
 import type { Lock } from '../../locks/lock.js';
 import { TIMED_OUT, withTimeout } from '../../waiting/races.js';
 import type { Enclosure } from './enclosure.js';
@@ -60,7 +61,7 @@ export async function runOutlasting(
       const open = [...(await transactions.unprotected(hasCheckedFence))];
       if (status === 'fulfilled' && outer?.isOpen) open.push(outer);
       if (status === 'fulfilled' && transactions.hasOpaque && !hasCheckedFence && !isNested)
-        throw cannotOutlast(call.label);
+        throw afterRun(cannotOutlast(call.label));
       if (open.length === 0) return outcome;
       const ends = open.map((enclosure) =>
         enclosure.keep({
