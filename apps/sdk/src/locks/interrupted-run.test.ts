@@ -60,3 +60,11 @@ it('rejects if only the release shows that the lock was taken away', async () =>
   expect(await failure).toBeInstanceOf(LockNotHeldError);
   expect([wasTold, (await failure).hasRun]).toEqual([false, true]);
 });
+
+it('lets close() go on without a hung function whose timed lock has run out', async () => {
+  const cluster = await startVirtualCluster();
+  const client = await cluster.connect();
+  void client.timedLock('report', { ttlMs: 1_000 }).run(() => new Promise(() => undefined));
+  await cluster.advanceTime(2_000);
+  expect(await Promise.race([client.close().then(() => 'closed'), cluster.advanceTime(5_000)])).toBe('closed');
+});

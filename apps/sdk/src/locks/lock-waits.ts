@@ -23,6 +23,7 @@ export class Wait {
   readonly frames: readonly Readonly<Frame>[] = enclosingFrames();
   /** Set once the caller has given up. */
   givenUp: { readonly reason: unknown } | null = null;
+  granted: HeldEntry | null = null;
   /** Cancels the request in flight. */
   cancel: (() => void) | null = null;
 
@@ -75,7 +76,7 @@ export class LockWaits {
       if (allowedMs !== Infinity) void this.#cutShort(wait, allowedMs);
       acquire(wait).then((entry) => {
         end();
-        if (wait.givenUp === null) resolve(entry);
+        if (wait.givenUp === null) resolve((wait.granted = entry));
         else entry.release().catch(() => undefined);
       }, fail);
     });

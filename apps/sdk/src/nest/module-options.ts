@@ -27,7 +27,7 @@ export type LatchkeyModuleOptions = ConnectOptions & {
   readonly clientJobsAtShutdown?: 'keep' | 'stop' | 'wait';
   /**
    * Stops and awaits all work of the injected client before the shutdown hooks, as `shutdown()` does. No lock is granted once `onApplicationShutdown` begins.
-   * Default true, unless `clientJobsAtShutdown` is `keep` or `stop`.
+   * Default true, unless `clientJobsAtShutdown` is `keep` or `stop`. If it is not set, the hooks do not wait for a hold that was requested during the start.
    */
   readonly waitForClientWork?: boolean;
 };

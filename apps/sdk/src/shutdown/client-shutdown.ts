@@ -7,6 +7,7 @@ import { perClient } from '../jobs/per-client.js';
 import { enclosingFrames } from '../locks/call-chain.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import { HELD_BY_JOBS } from '../locks/held-by-jobs.js';
+import { HoldState } from '../locks/timed/hold-state.js';
 import { DURATION, optionCheck } from '../options/option-checks.js';
 import { warnOnce } from '../options/option-warnings.js';
 import { SHUTDOWN_WAIT_MS, shuttingDown } from '../locks/lock-waits.js';
@@ -26,6 +27,8 @@ export type ShutdownResult = {
   /** The work that still runs, by the name of its lock or election, such as `orders/42` or `cron/invoices`. */
   readonly unfinished: readonly string[];
 };
+
+export type HoldFilter = (hold: HeldEntry) => boolean;
 
 const checkOptions = optionCheck<ShutdownOptions>('shutdown', { timeoutMs: DURATION });
 
@@ -151,14 +154,15 @@ export class ClientShutdown {
   /**
    * Stops the work and waits for it, but leaves the client open.
    * @param admitMs for how long new calls may get a lock. Once this has been 0, none does any more
+   * @param awaits whether to wait for the release of a hold
    */
-  async drain(timeoutMs: number, admitMs: number): Promise<void> {
+  async drain(timeoutMs: number, admitMs: number, awaits: HoldFilter = () => true): Promise<void> {
     const { work, queues, requests, sleeps, closing } = this.core;
     if (closing.aborted) return;
     this.#admitMs = Math.min(this.#admitMs, admitMs);
     const startMs = queues.nowMs();
     const elapsedMs = (): number => queues.nowMs() - startMs;
-    const earlier = { work: work.all, holds: this.#holds() };
+    const earlier = { work: work.all, holds: this.#holds().filter(awaits) };
     const isEarlierRunning = (): boolean =>
       earlier.work.some(({ isRunning }) => isRunning) || earlier.holds.some((entry) => queues.held.has(entry));
     // Earlier work may depend on a new call that lacks its async context.
@@ -173,7 +177,7 @@ export class ClientShutdown {
     for (let busyAtMs = 0; !closing.aborted && elapsedMs() < timeoutMs;) {
       this.#stopEndlessWork(stopped);
       await sleeps.sleep(POLL_MS, closing);
-      if (isEarlierRunning() || this.#isBusy()) busyAtMs = elapsedMs();
+      if (isEarlierRunning() || this.#isBusy(awaits)) busyAtMs = elapsedMs();
       // A request in flight gets its response, unless the cluster is out of reach or the requests never pause.
       else if (
         !(requests.awaitsAnswers || ownRequestsOf(this.core).size > 0) ||
@@ -197,15 +201,18 @@ export class ClientShutdown {
     for (const entry of queues.held) if (entry.parts.space === 'elections') entry.askToStop(work.ending.signal.reason);
   }
 
-  #isBusy(): boolean {
+  #isBusy(awaits: HoldFilter): boolean {
     const { work, queues } = this.core;
     // A new decorated call counts through its wait or its function, so that refused ones cannot put off the end.
     const hasWork = work.all.some(({ facts }) => facts.tracker === undefined);
-    return hasWork || queues.waits.all.size > 0 || this.#holds().length > 0;
+    return hasWork || queues.waits.all.size > 0 || this.#holds().some(awaits);
   }
 
   #lockedWork(): readonly Work[] {
-    return this.core.work.all.filter(({ facts, isOverdue }) => facts.hold !== undefined && !isOverdue);
+    return this.core.work.all.filter(
+      ({ facts: { hold }, isOverdue }) =>
+        hold !== undefined && !isOverdue && !(hold instanceof HoldState && hold.isExpired),
+    );
   }
 
   /** The locks and leaderships that callers have not released. Work may go on under each of them. */

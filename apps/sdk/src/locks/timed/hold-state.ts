@@ -77,6 +77,11 @@ export class HoldState {
     return this.remainingMs;
   }
 
+  /** Whether it has ended at its TTL. */
+  get isExpired(): boolean {
+    return hasCode(this.#loss, 'LOCK_NOT_HELD') && this.#loss.details['reason'] === 'expired';
+  }
+
   /** Checks the clock, because a blocked event loop delays the timer. */
   isHeld(): boolean {
     if (!this.isEnded && this.remainingMs === 0) this.#lose('expired', 'its time is up');
@@ -164,8 +169,8 @@ export class HoldState {
       this.#repeated = { revision, ttlMs: Math.min(earlierMs, ttlMs ?? earlierMs) };
     };
     const time = await this.parts.requests.extend(this.id, { ttlMs, revision: this.#time.revision, onRepeat });
-    if (time !== null && hasCode(this.#loss, 'LOCK_NOT_HELD') && this.#loss.details['reason'] === 'expired')
-      throw new LockNotHeldError(`${this.name} ${EXTENDED_TOO_LATE}`, { details: this.#loss.details });
+    if (time !== null && this.isExpired)
+      throw new LockNotHeldError(`${this.name} ${EXTENDED_TOO_LATE}`, { details: { reason: 'expired' } });
     if (time?.unlogged === undefined) {
       this.#unsettledTtlMs = Number.POSITIVE_INFINITY;
       this.#follow(time);

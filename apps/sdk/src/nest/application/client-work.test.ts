@@ -1,7 +1,9 @@
-import { expect, it } from 'vitest';
+import { Inject } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Latchkey } from '../../index.js';
 import { whenAborted } from '../../waiting/races.js';
-import { LeaderOnly, type LeaderContext } from '../index.js';
+import { LatchkeyTestingModule, LeaderOnly, type LeaderContext } from '../index.js';
 import { cluster, startReplica, useReplicas } from '../test-support/replicas.js';
 
 useReplicas();
@@ -58,6 +60,52 @@ it.each([
     expect(events[0]).toBe(first);
   },
 );
+
+it.each(['onModuleDestroy', 'onApplicationShutdown'])('lets %s release the holds of the start', async (hook) => {
+  const rival = await (await cluster.connect()).election('a').campaign(null);
+  const events: string[] = [];
+  class Singleton {
+    @Inject(Latchkey) readonly client!: Latchkey;
+    async onModuleInit() {
+      const lock = await this.client.lock('a').acquire();
+      const leadership = this.client.election('a').campaign(null);
+      release = async () => {
+        await Promise.all([lock.release(), (await leadership).resign()]);
+        events.push('released');
+      };
+    }
+    [hook] = () => release();
+  }
+  let release: Step;
+  const app = await startReplica({ providers: [Singleton] });
+  await rival.resign();
+  await cluster.advanceTime(1_000);
+  await Promise.all([app.close(), cluster.advanceTime(5_000).then(() => events.push('5 s later'))]);
+  expect(events).toEqual(['released', '5 s later']);
+});
+
+it('keeps a hold of the start until its release, also after the last hook', async () => {
+  const finish = new AbortController();
+  class Import {
+    @Inject(Latchkey) readonly client!: Latchkey;
+    onModuleInit = () => void CALLS.acquire(this.client, () => whenAborted(finish.signal).then(() => undefined));
+  }
+  const app = await startReplica({ providers: [Import] });
+  const closed = app.close();
+  await cluster.advanceTime(5_000);
+  expect(await (await cluster.connect()).lock('a').tryAcquire()).toBeNull();
+  finish.abort();
+  await closed;
+});
+
+it('does not wait for a lock that a unit test has taken', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning');
+  onTestFinished(() => warnings.mockRestore());
+  const module = await Test.createTestingModule({ imports: [LatchkeyTestingModule] }).compile();
+  await module.get(Latchkey).lock('orders/42').acquire();
+  await module.close();
+  expect(warnings).not.toHaveBeenCalled();
+});
 
 it('rejects a caller that waits for a busy lock', async () => {
   const app = await startReplica({});

@@ -30,6 +30,7 @@ class LatchkeyClosingModule implements OnApplicationBootstrap, OnModuleDestroy, 
   }
 
   onApplicationBootstrap(): Promise<void> {
+    this.shutdown.noteHoldsOfStart();
     return this.explorer.start();
   }
 

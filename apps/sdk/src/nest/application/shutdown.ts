@@ -2,7 +2,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import type { ClientCore } from '../../client-core.js';
 import { CORES } from '../../client-internals.js';
 import { SHUTDOWN_WAIT_MS, shuttingDown } from '../../locks/lock-waits.js';
-import { ClientShutdown, DEFAULT_SHUTDOWN_TIMEOUT_MS } from '../../shutdown/client-shutdown.js';
+import { ClientShutdown, DEFAULT_SHUTDOWN_TIMEOUT_MS, type HoldFilter } from '../../shutdown/client-shutdown.js';
 import { RunningWork } from '../../work/running-work.js';
 import { logFailure, logger } from '../logging.js';
 import { waitsForClientWork } from '../module-options.js';
@@ -31,11 +31,20 @@ export class Shutdown {
   private isOverdue = false;
   /** The labels of the client's jobs and groups that go on during the hooks. */
   private readonly kept: string[] = [];
+  private isOfStart: HoldFilter = () => false;
 
   constructor(
     @Inject(LatchkeyRuntime) private readonly runtime: LatchkeyRuntime,
     @Inject(ClientFactory) private readonly factory: ClientFactory,
   ) {}
+
+  /** What a provider takes during the start and keeps, it releases in a shutdown hook. So the hooks must not wait for that. */
+  noteHoldsOfStart(): void {
+    const queues = this.awaitedClient?.queues;
+    if (queues === undefined) return;
+    const [held, waits] = [[...queues.held], [...queues.waits.all]];
+    this.isOfStart = (hold) => held.includes(hold) || waits.some(({ granted }) => granted === hold);
+  }
 
   /**
    * Called from two hooks of two modules, whose order depends on the version of Nest. A hook that is called again waits for its step:
@@ -78,7 +87,7 @@ export class Shutdown {
   private async stopClientJobs(stopping: RunningWork, limitMs: number): Promise<void> {
     const core = CORES.get(this.runtime.client);
     if (core === undefined) return;
-    if (this.awaitedClient !== undefined) return ClientShutdown.of(core).drain(limitMs, limitMs);
+    if (this.awaitedClient !== undefined) return ClientShutdown.of(core).drain(limitMs, limitMs, this.precedesHooks);
     const mode = this.runtime.options.clientJobsAtShutdown ?? 'keep';
     core.work.shutdown.abort(shuttingDown());
     for (const { facts } of core.work.all) {
@@ -96,6 +105,14 @@ export class Shutdown {
   private get awaitedClient(): ClientCore | undefined {
     return waitsForClientWork(this.runtime.options) ? CORES.get(this.runtime.client) : undefined;
   }
+
+  /** A unit test takes a lock to make it busy, and its cluster ends with the module. */
+  private get awaitsHolds(): boolean {
+    return this.awaitedClient !== undefined && !this.runtime.isUnitTest;
+  }
+
+  private readonly precedesHooks: HoldFilter = (hold) =>
+    this.awaitsHolds && (this.runtime.options.waitForClientWork === true || !this.isOfStart(hold));
 
   /** A locked method that closes the application must not wait for itself. */
   private async unlessCaller(wait: Promise<unknown>): Promise<void> {
@@ -115,7 +132,7 @@ export class Shutdown {
   /** With `waitForClientWork`, no lock is granted from now on, because its function would lose its pool. */
   private drainBeforePoolsClose(): Promise<void> {
     const core = this.awaitedClient;
-    return core === undefined ? this.drain() : ClientShutdown.of(core).drain(this.remainingMs, 0);
+    return core === undefined ? this.drain() : ClientShutdown.of(core).drain(this.remainingMs, 0, this.precedesHooks);
   }
 
   private async abandonWork(): Promise<void> {
@@ -134,7 +151,7 @@ export class Shutdown {
     clearTimeout(this.deadlineTimer);
     const core = CORES.get(client);
     if (core === undefined) await client.close();
-    else if (this.awaitedClient === undefined) await ClientShutdown.of(core).atOnce(this.remainingMs);
+    else if (!this.awaitsHolds) await ClientShutdown.of(core).atOnce(this.remainingMs);
     else await client.shutdown({ timeoutMs: this.remainingMs });
     await this.factory.clientClosed();
   }
