@@ -68,11 +68,13 @@ describe.each(POSTGRES_CLUSTERS)('the files of $name', (release) => {
 
 describe.each(RELEASES_SINCE_0_2)('the last-known-good files of $name', (release) => {
   it.each([
-    ['last-known-good.json', ['base', 'db'], [['a', 'ü'], 5]],
-    ['last-known-good-layers.json', ['base', 'production', 'db'], [['a', 'ü'], 'correct horse', 50]],
-  ])('%s still gives its settings', async (name, scope, values) => {
+    ['last-known-good.json', ['base', 'db'], [['a', 'ü'], '********', 5], ['db/password']],
+    ['last-known-good-layers.json', ['base', 'production', 'db'], [['a', 'ü'], 'correct horse', 50], []],
+  ])('%s still gives its settings', async (name, scope, values, missingSecrets) => {
     const file = new LastKnownGoodFile(release.path(name), scope, { reveal: true, lastKnownGoodSecrets: true });
-    expect((await file.load())?.settings.map(({ value }) => value)).toEqual(values);
+    const saved = await file.load();
+    expect(saved?.settings.map(({ value }) => value)).toEqual(values);
+    expect(saved?.missingSecrets).toEqual(missingSecrets);
   });
 });
 

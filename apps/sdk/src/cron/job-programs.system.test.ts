@@ -114,6 +114,8 @@ describe.each([true, false])('a function that ignores the loss of its session (c
 
   it('shows as stuck until it returns, while another replica runs the job', async () => {
     const hung = fleet.last;
+    // Within a minute, the new replica would run the fire time that nobody has started.
+    await fleet.goTo('02T03:01');
     await fleet.add({});
     await fleet.goTo('03T03:00');
     await fleet.finish();
