@@ -5,6 +5,8 @@ import { fieldAt, isContainer, startsWith, type Outcome, type Path } from './val
 const MAX_SEARCHED_FIELDS = 16;
 const MAX_NAME_LETTERS = 64;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz'.split('');
+/** A validator that keeps this name keeps any, so the spellings in its output say nothing. */
+const UNDECLARED_NAME = 'latchkeyUndeclaredField';
 
 type Trial = {
   readonly after: Outcome;
@@ -27,7 +29,9 @@ export async function declaredNear(trial: Trial, ignored: readonly Path[]): Prom
     const present = alikeIn(trial.after);
     // An optional field shows only once it has a value. A class would copy every name.
     const mayBeOptional = present.length === 0 && isLacking(at) && name.length <= MAX_NAME_LETTERS;
-    found.push(...(mayBeOptional ? alikeIn(await trial.run(withSpellings(trial.after.input, parent, name))) : present));
+    const spelled = mayBeOptional ? await trial.run(withSpellings(trial.after.input, parent, name)) : null;
+    found.push(...present);
+    if (fieldAt(spelled?.output, [...parent, UNDECLARED_NAME]) === undefined) found.push(...alikeIn(spelled));
   }
   return found;
 }
@@ -37,6 +41,7 @@ function withSpellings(input: unknown, parent: Path, name: string): unknown {
   const copy = copyOfJson(input);
   const folder = fieldAt(copy, parent);
   if (!isContainer(folder)) return copy;
+  Reflect.set(folder, UNDECLARED_NAME, fieldAt(folder, [name]));
   for (let at = 0; at <= name.length; at += 1) {
     const [head, own, next, rest] = [name.slice(0, at), name.charAt(at), name.charAt(at + 1), name.slice(at + 2)];
     const middles = [next, next + own, ...LETTERS.flatMap((letter) => [letter + next, letter + own + next])];
