@@ -1,6 +1,7 @@
 import { WORK_PER_STEP, type Steps } from '@latchkey/scheduler/steps';
 import { emptyState, type ReplicatedState } from './apply/apply-context.js';
-import { BEHAVIOURS, CURRENT_BEHAVIOUR, isBehaviour, type Behaviour } from './migrations/behaviour-flags.js';
+import { CURRENT_BEHAVIOUR, type Behaviour } from './migrations/behaviour-flags.js';
+import { behaviourOf } from './migrations/entry-behaviour.js';
 import { decodeEntry, type EntryBatches } from './codec/batch-group.js';
 import type { CommandBatch, QueueSpace } from './commands.js';
 import type { PastRevisionEvents } from './events.js';
@@ -42,19 +43,6 @@ import type { KeySpace } from './mvcc/key-space.js';
 import type { SyncRecordsReader } from './sync/sync-records.js';
 
 type Entry = EntryMeta & { readonly command: Uint8Array };
-
-function behaviourOf({ index, command }: Entry): Behaviour {
-  const number = command[0] ?? 0;
-  if (isBehaviour(number)) return number;
-  // Such an entry once took effect, so skipping it as malformed would lose its writes.
-  invariant(
-    number === 0 || number > BEHAVIOURS.base,
-    `log entry ${index} has behaviour ${number}, which only builds before Latchkey 0.1.0 wrote; ` +
-      'back up the cluster with Latchkey 1.0.0, and restore that backup',
-  );
-  // An entry with any other number is malformed under every behaviour.
-  return CURRENT_BEHAVIOUR;
-}
 
 /**
  * The replicated state of one node: keys with their history, leases, lock and election queues, and the outcomes cached

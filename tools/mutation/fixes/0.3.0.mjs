@@ -48,7 +48,7 @@ export const FIXES_0_3 = [
   {
     id: 'rollback-deletes-leased-value',
     breaks: 'a rollback deletes the key',
-    file: 'libs/node-service/src/config/roll-back-key.ts',
+    file: 'libs/node-service/src/config/setting-at.ts',
     find: '!existedOnLease(reader, key, revision)',
     replace: 'true',
     tests: ['test/e2e/config/key-rollback.test.ts', '--testNamePattern=on a lease was compacted'],

@@ -7,7 +7,6 @@ import {
   type PeerTransport,
   type Replica,
   type ReplicaOptions,
-  type ReplicaPhase,
   type StoreWitness,
 } from '@latchkey/replica';
 import { CURRENT_BEHAVIOUR, StateMachine, type ApplyResult } from '@latchkey/state-machine';
@@ -15,8 +14,8 @@ import type { PartLogger } from '../ports/loggers.js';
 import { DEFAULT_QUOTA_BYTES, type NodeOptions } from '../node-options.js';
 import type { RandomSource } from '../ports/random.js';
 import type { Stores } from '../ports/stores.js';
-import { AdmissionWait } from './admission-wait.js';
 import { AppliedState } from './applied-state.js';
+import { CatchUp } from './catch-up.js';
 import { FollowerCheck } from './follower-check.js';
 import { handOver } from './handover.js';
 import {
@@ -49,7 +48,6 @@ import { RestoreJump } from '../upgrade/restore-jump.js';
 import { ServingBarrier } from '../upgrade/serving-barrier.js';
 import { VersionFloor } from '../upgrade/version-floor.js';
 import { HistoryReclaimer } from '../history/history-reclaimer.js';
-import { Listeners } from './listeners.js';
 import { StoreFailures } from '../health/store-failures.js';
 import { StateMismatches } from '../health/state-mismatches.js';
 import { WriteTest } from '../health/write-test.js';
@@ -79,10 +77,6 @@ export type ClusterNodeParts = {
   readonly createReplica: ReplicaFactory;
 };
 
-const CATCH_UP_PAUSE_MS = 50;
-
-const HAS_ENDED: ReadonlySet<ReplicaPhase> = new Set(['removed', 'stopped', 'failed']);
-
 /** This member of the cluster: its replica and what it has applied. */
 export class ClusterNode {
   readonly state: AppliedState;
@@ -105,8 +99,7 @@ export class ClusterNode {
   private readonly reclaimer: HistoryReclaimer;
   private readonly barrier: ServingBarrier;
   private readonly updater: ClusterUpdater;
-  private readonly catchUps = new Listeners<null>();
-  readonly onCaughtUp = this.catchUps.add;
+  private readonly catchUp: CatchUp;
   private readonly router = new LeaderRequestRouter();
   private readonly commitAwaiters: (() => boolean)[] = [];
   private readonly periodicCheckpoints: PeriodicCheckpoints;
@@ -116,9 +109,6 @@ export class ClusterNode {
   rescue: Rescue | null = null;
   private hasHeardFromMost = (): boolean => false;
   private corruptReadAtMs: number | null = null;
-  private caughtUp = false;
-  private caughtUpOnce = false;
-  private leaderLosses = 0;
   private handingOver: Promise<void> | null = null;
   private stopping = false;
 
@@ -164,15 +154,14 @@ export class ClusterNode {
     const clusterVersion = (this.clusterVersion = new ClusterVersion({ ...shared, peers: transport, floor }));
     const upgrade = { ...shared, floor, restoreJump: new RestoreJump({ ...shared, logger }) };
     this.barrier = new ServingBarrier(upgrade);
+    this.catchUp = new CatchUp({ ...upgrade, barrier: this.barrier, events, logger });
     this.updater = new ClusterUpdater({ ...upgrade, clusterVersion, quotaBytes, fencePeers, logger });
     this.state.onApply(() => this.barrier.applied());
     this.state.onReplaced(() => foundVersion(machine.clusterVersion));
     transport.onAnnounced(() => this.updater.check());
     events.onLeadershipReady(() => this.updater.start());
     events.onRoleChanged(() => this.updater.stop());
-    const quotaAlarm = new QuotaAlarm(machine, logger, () => clock.nowMs());
-    this.state.onApply(() => quotaAlarm.check());
-    this.state.onReplaced(() => quotaAlarm.check());
+    this.watchQuota(machine);
     this.reclaimer = new HistoryReclaimer({ clock, machine, replica: this.replica });
     this.rest = new Rest({ clock, machine, replica: this.replica }, settings.rest);
     events.onPersisted(({ byteCount }) => this.rest.logGrew(byteCount));
@@ -300,12 +289,16 @@ export class ClusterNode {
 
   /** Whether this node has applied everything that was acknowledged before it started. */
   get hasCaughtUp(): boolean {
-    return this.caughtUpOnce;
+    return this.catchUp.wasEverDone;
+  }
+
+  onCaughtUp(listener: () => void): () => void {
+    return this.catchUp.onDone(listener);
   }
 
   /** Whether this node can serve: it knows a leader, and has caught up with the cluster since it last had none. */
   get isReady(): boolean {
-    if (!this.caughtUp || this.stopping || this.isBehind) return false;
+    if (!this.catchUp.isDone || this.stopping || this.isBehind) return false;
     if (typeof this.parts.settings.standbys?.cutOffBy === 'string') return false;
     const status = this.replica.status();
     return (
@@ -321,20 +314,13 @@ export class ClusterNode {
     this.reclaimer.start();
     this.rest.start();
     this.followerCheck.start();
-    void this.catchUp();
-    this.parts.events.onRoleChanged(({ leaderId }) => {
-      if (leaderId !== null) return;
-      // The node must catch up again: it may be cut off, or without its database, for hours.
-      this.leaderLosses += 1;
-      if (!this.caughtUp) return;
-      this.caughtUp = false;
-      void this.catchUp();
-    });
+    this.catchUp.start();
   }
 
   /** Marks the node as not ready. Requests in flight continue. */
   beginStop(): void {
     this.stopping = true;
+    this.catchUp.stop();
   }
 
   /**
@@ -347,7 +333,7 @@ export class ClusterNode {
   }
 
   async stop(): Promise<void> {
-    this.stopping = true;
+    this.beginStop();
     this.periodicCheckpoints.stop();
     this.scrubber?.stop();
     this.reclaimer.stop();
@@ -356,6 +342,13 @@ export class ClusterNode {
     await this.handOverLeadership();
     await this.replica.stop();
     this.updater.stop();
+  }
+
+  private watchQuota(machine: StateMachine): void {
+    const { clock, logger } = this.parts;
+    const alarm = new QuotaAlarm(machine, logger, () => clock.nowMs());
+    this.state.onApply(() => alarm.check());
+    this.state.onReplaced(() => alarm.check());
   }
 
   private rescuedRead(): Promise<LogIndex> | undefined {
@@ -370,7 +363,7 @@ export class ClusterNode {
 
   /** A node whose store fails, or whose cluster is too old, has no leader. Its clients are told the cause instead. */
   private explained<Result>(request: Promise<Result>): Promise<Result> {
-    if (this.caughtUp) return request;
+    if (this.catchUp.isDone) return request;
     return request.catch((error: unknown) => {
       if (!(error instanceof ReplicaError && error.code === 'NO_LEADER')) throw error;
       const trouble = this.replica.status().storeTrouble ?? this.storeFailures.recentWriteFailure();
@@ -390,26 +383,5 @@ export class ClusterNode {
     if (result === null) return;
     if ('leaderId' in result) logger.info('leadership transferred before shutdown', { to: result.leaderId });
     else logger.info('stopping without a leadership transfer', { reason: result.notHandedOver });
-  }
-
-  private async catchUp(): Promise<void> {
-    const { clock, logger } = this.parts;
-    const admissionWait = new AdmissionWait({ clock, replica: this.replica, logger });
-    while (!this.stopping && !this.caughtUp) {
-      try {
-        const { leaderLosses } = this;
-        await this.barrier.readBarrier();
-        this.caughtUpOnce = true;
-        this.caughtUp = leaderLosses === this.leaderLosses;
-        this.catchUps.tell(null);
-      } catch {
-        // No leader within the read's time.
-        if (HAS_ENDED.has(this.replica.status().phase)) return;
-        admissionWait.look();
-        this.floor.report();
-        // Pause, because a read fails at once until the node is admitted.
-        await new Promise<void>((resolve) => void clock.setTimer(CATCH_UP_PAUSE_MS, resolve));
-      }
-    }
   }
 }

@@ -10,21 +10,19 @@ import {
   isSecretValue,
   isSyncComment,
   key as toKey,
-  revision as toRevision,
   type CommandOrigin,
   type Key,
-  type PastRecord,
   type StateReader,
 } from '@latchkey/state-machine';
 import { errorOfRefused, usedBefore } from '../wire/recalled-outcome.js';
-import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
+import { wireError, WireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import { untilUndisturbed, type ConfigParts } from './config-parts.js';
 import { submit } from './planner/submit.js';
 import { checkRollbackScope } from './rollback-scope.js';
 import { isConditionalSetting, settingCommandOf, settingResult } from './set-setting.js';
-import { heldVersions } from './setting-history.js';
-import { differences, versionAt, type Snapshot } from './snapshots.js';
+import { settingAt } from './setting-at.js';
+import { differences, type Snapshot } from './snapshots.js';
 import { refuseHalfRollback } from './undo/rest-of-commit.js';
 import type { RunCall } from '../requests/handler.js';
 import { unchangedNote } from '../secrets/keep-secrets.js';
@@ -40,7 +38,7 @@ export async function rollBackKey(
   request: RequestOf<'configRollback'> & { readonly key: string },
   call: RunCall,
 ): Promise<ConfigDiffResult> {
-  const [{ reader, past }, { origin }] = [parts, call];
+  const [{ reader }, { origin }] = [parts, call];
   const {
     toRevision: targetRevision,
     mustExist = false,
@@ -53,12 +51,7 @@ export async function rollBackKey(
     ...fields
   } = request;
   const key = toKey(settingKey(request.namespace, request.key));
-  const valueAt = async (revision: number): Promise<Snapshot> => {
-    const record = recordAt(reader, key, revision, mustExist);
-    return record === null
-      ? new Map()
-      : past.with([record], (valueOf) => new Map([[request.key, valueOf(record).value]]));
-  };
+  const valueAt = (revision: number): Promise<Snapshot> => settingAt(parts, request, revision, mustExist);
   const { revision } = reader;
   const [earlier, current] = await Promise.all([valueAt(targetRevision), valueAt(revision)]);
   const { target, notes: spared } = await schedulerOf(parts.clock).share(restorable(parts, request, current, earlier));
@@ -97,44 +90,9 @@ export async function rollBackKey(
     ...(changes.length === 0 ? { writes: [], kept: writes } : { writes }),
   };
   const names = (name: string): boolean => name === request.key;
-  const submission = {
-    request,
-    call,
-    settings,
-    changes,
-    notes: unchangedNote([...new Set([...spared.flatMap(({ keys }) => keys), ...secretsBelow])]),
-    command: submitted,
-    store,
-    names,
-  };
+  const notes = unchangedNote([...new Set([...spared.flatMap(({ keys }) => keys), ...secretsBelow])]);
+  const submission = { request, call, settings, changes, notes, command: submitted, store, names };
   return untilUndisturbed(() => submit(parts, submission));
-}
-
-/**
- * The key's record at a revision. This reaches further back than a read, because a compaction keeps the version that is
- * current then, however old it is.
- * @throws WireError
- */
-function recordAt(reader: StateReader, key: Key, revision: number, mustExist: boolean): PastRecord | null {
-  const version = heldVersions(reader, key).findLast((each) => each.revision <= revision);
-  if (version !== undefined && revision <= reader.revision) return version.record;
-  const found = reader.getAt(key, toRevision(revision));
-  if (found === null || !('code' in found)) return found;
-  // The setting's own history may show that it did not exist yet. With `mustExist` that is a refusal too.
-  if (found.code === 'COMPACTED' && !mustExist) {
-    const [record = null] = versionAt(reader, key, revision);
-    if (record !== null || !existedOnLease(reader, key, revision)) return record;
-  }
-  throw new WireError(errorBodyOfRefusal(found));
-}
-
-/**
- * Whether the key existed on a lease at that revision. The history has no version of such a value, but a later version
- * tells when the key was created.
- */
-function existedOnLease(reader: StateReader, key: Key, revision: number): boolean {
-  const later = reader.configHistory.versions(key).find(({ modRevision }) => modRevision > revision) ?? reader.get(key);
-  return later !== null && later.value !== null && later.createRevision <= revision;
 }
 
 /** Whether the rollback needs a `configChange` instead of a plain write. */
