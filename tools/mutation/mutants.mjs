@@ -1162,6 +1162,14 @@ export const MUTANTS = [
     replace: '',
   },
   {
+    id: 'core-started-twice',
+    breaks: 'a request during the start of a single node starts a second core on its store',
+    file: 'libs/replica/src/identity/node-identity.ts',
+    tests: ['libs/replica/src/cluster-identity.system.test.ts', '--testNamePattern=starts one core'],
+    find: "this.setStage('busy');\n    const { initialMembership }",
+    replace: 'const { initialMembership }',
+  },
+  {
     id: 'behind-follower-announces-leader',
     breaks: 'clients stay with a follower that cannot catch up',
     file: 'libs/node-service/src/cluster/cluster-node.ts',

@@ -1,6 +1,6 @@
 import { nodeId } from '@latchkey/raft';
-import { MemoryDisk } from '@latchkey/storage-memory';
-import { afterEach, describe, expect, it } from 'vitest';
+import { MemoryDisk, MemoryIdentityStore } from '@latchkey/storage-memory';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { LogStoreError } from './ports/log-store.js';
 import type { PeerMessage } from './ports/peer-transport.js';
 import { backupOf, IdentityCluster, isVoterAt, LONG_MS, MANY, phaseOf } from './test-support/identity-cluster.js';
@@ -77,6 +77,18 @@ describe('the first start of a cluster, FAILURE-MODES 32', () => {
     await cluster.start();
     await cluster.write(await cluster.agreedLeader(), 3);
     expect(await cluster.converged(3)).toHaveLength(3);
+  });
+
+  it('starts one core, though a request comes while the only node prepares its store', async () => {
+    cluster = new IdentityCluster(1);
+    const [node = expect.unreachable()] = cluster.nodes;
+    const after = (delayMs: number) => new Promise<void>((resolve) => void cluster.clock.setTimer(delayMs, resolve));
+    vi.spyOn(MemoryIdentityStore.prototype, 'rememberFounders').mockImplementationOnce(() => after(LONG_MS));
+    cluster.clock.setTimer(ELECTION_TIMEOUT_MS, () => node.replica.atNextTurn(() => undefined));
+    await cluster.outcome(node.replica.start());
+    await cluster.outcome(after(2 * LONG_MS));
+    expect(node.events.filter((event) => event.startsWith('candidate'))).toHaveLength(1);
+    await cluster.write(node, 3);
   });
 });
 

@@ -251,6 +251,8 @@ export class NodeIdentity {
     const { opened, standing, watch, options } = this;
     const durable = opened?.durable ?? null;
     if (opened === null || durable === null || standing === null || watch === null) return;
+    // Otherwise a turn during the store calls below would admit the node again, and start a second core.
+    this.setStage('busy');
     const { initialMembership } = standing;
     const isFounder = hasVote(initialMembership, options.nodeId);
     if (isFounder) await watch.rememberFounders(initialMembership.voters, options.host.nowMs());
