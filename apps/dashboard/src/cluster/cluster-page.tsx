@@ -55,13 +55,9 @@ export function ClusterPage(): ReactNode {
   );
 }
 
-function Summary({
-  members,
-  status,
-}: {
-  readonly members: readonly MemberHealth[];
-  readonly status: StatusResult;
-}): ReactNode {
+type SummaryProps = { readonly members: readonly MemberHealth[]; readonly status: StatusResult };
+
+function Summary({ members, status }: SummaryProps): ReactNode {
   const { state = 'ok', quotaBytes = 0, dataBytes = 0, keyCount = 0 } = status.quota ?? {};
   const { laggingMembers = [], supportedClusterVersion = 0, standby } = status;
   const held = standby?.processes.filter(({ maxClusterVersion }) => maxClusterVersion < supportedClusterVersion);

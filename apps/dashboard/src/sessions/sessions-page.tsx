@@ -73,21 +73,27 @@ function Sessions({ initialSearch }: { readonly initialSearch: string }): ReactN
           />
         )}
       </Listing>
-      {ending && (
-        <ConfirmDialog
-          title={`End session ${ending.id}?`}
-          confirmLabel="End session"
-          action={() => request(`leases/${ending.id}`, { method: 'DELETE' })}
-          onClose={() => setEnding(null)}
-        >
-          {ending.instance && <InstanceName {...ending.instance} lease={ending.id} />}
-          <Text c="dimmed">
-            It loses all of its locks, places in queues, leaderships and keys. Its process goes on, may still be
-            working, and can open a new session.
-          </Text>
-        </ConfirmDialog>
-      )}
+      {ending && <EndDialog session={ending} onClose={() => setEnding(null)} />}
     </Panel>
+  );
+}
+
+type EndDialogProps = { readonly session: SessionSummary; readonly onClose: () => void };
+
+function EndDialog({ session, onClose }: EndDialogProps): ReactNode {
+  return (
+    <ConfirmDialog
+      title={`End session ${session.id}?`}
+      confirmLabel="End session"
+      action={() => request(`leases/${session.id}`, { method: 'DELETE' })}
+      onClose={onClose}
+    >
+      {session.instance && <InstanceName {...session.instance} lease={session.id} />}
+      <Text c="dimmed">
+        It loses all of its locks, places in queues, leaderships and keys. Its process goes on, may still be working,
+        and can open a new session.
+      </Text>
+    </ConfirmDialog>
   );
 }
 
