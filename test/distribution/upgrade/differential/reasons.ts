@@ -41,5 +41,33 @@ const SECRET_REASONS: readonly Reason[] = [
   },
 ];
 
+const isCallOf = ({ call }: Finding, pattern: RegExp): boolean =>
+  pattern.test(call.name) || (/^(cli|http)$/.test(call.name) && says(call, pattern));
+/** The HTTP API and the CLI give an error as a result. */
+const isRefused = ({ outcomes: { newer } }: Finding, pattern: RegExp): boolean =>
+  says([newer.result, newer.error], pattern);
+
+const HALF_JOB_REASONS: readonly Reason[] = [
+  {
+    why: 'an export or a rollback of an unknown name fails',
+    matches: (finding) =>
+      says(finding.call, /export|rollback/) &&
+      isRefused(finding, /no settings under \S+, now or in the history|has no setting and no history, so nothing/),
+  },
+  {
+    why: 'an undo of an undo, or a rollback that leaves a changed key below or above, is refused',
+    matches: (finding) =>
+      (isCallOf(finding, /undo/) && isRefused(finding, /took back an earlier one; nothing was undone/)) ||
+      (isCallOf(finding, /rollback$/) && isRefused(finding, /nothing was changed: .*changed since.*add --partial/)),
+  },
+  {
+    why: 'the notes NOT_RESTORED and NOTHING_TO_RESTORE are gone',
+    matches: ({ call, path, older }) =>
+      /rollback/.test(call.name) &&
+      path.at(-1) === 'notes' &&
+      says(older, /^\{"code":"NOT(_RESTORED|HING_TO_RESTORE)"/),
+  },
+];
+
 /** The intended differences between the previous release and this build. Each has its line in the changelog. */
-export const REASONS: readonly Reason[] = [...SECRET_REASONS];
+export const REASONS: readonly Reason[] = [...SECRET_REASONS, ...HALF_JOB_REASONS];
