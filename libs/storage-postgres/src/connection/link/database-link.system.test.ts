@@ -24,6 +24,8 @@ async function open(url: URL, onLink?: (link: DatabaseLink) => void): Promise<St
 async function namedDatabase() {
   const url = new URL(await createDatabase());
   url.hostname = `${url.pathname.slice(1)}.invalid`;
+  // A declined attempt at TLS is a connection, with a look-up of its own.
+  url.searchParams.set('sslmode', 'disable');
   const lookups: ((error: Error | null, found?: object[]) => void)[] = [];
   vi.spyOn(dns, 'lookup').mockImplementation((...all: unknown[]) => void lookups.push(all.at(-1) as never));
   const answer = async (result: Error | readonly string[]): Promise<void> => {
@@ -74,7 +76,8 @@ describe('a slow look-up', () => {
 
 it.for([
   { step: 'tls', search: '?sslmode=require', named: 'the TLS handshake' },
-  { step: 'login', search: '', named: 'the login' },
+  { step: 'tls', search: '', named: 'the TLS handshake' },
+  { step: 'login', search: '?sslmode=disable', named: 'the login' },
 ])('names $named if the server is silent there', async ({ step, search, named }) => {
   const url = new URL((await createDatabase()) + search);
   await using proxy = await TcpProxy.into(url);
