@@ -1,6 +1,7 @@
 import type { ClientRequest, Grant } from '@latchkey/contracts';
 import { ANONYMOUS, principalOf } from '@latchkey/node-service';
 import { nodeId } from '@latchkey/raft';
+import { key } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { ADMIN, ADMIN_TOKEN, ServiceCluster } from '../../support/service-cluster.js';
 
@@ -113,6 +114,22 @@ describe('a node that has not caught up', () => {
     }
     const codes = (await cluster.settle(Promise.all(errors))).map((error) => error?.code ?? 'ok');
     expect(new Set(codes.filter((code) => code !== 'UNAVAILABLE'))).toEqual(new Set(['ok']));
+  });
+
+  it('stores each write that it has held back and acknowledged', async () => {
+    const cluster = await new ServiceCluster({}).start();
+    await cluster.restart('n3');
+    const errors = [];
+    const keyAt = (index: number): string => `app/${String(index).padStart(6, '0')}`;
+    while (!cluster.at('n3').node.isReady) {
+      errors.push(cluster.send('n3', ANONYMOUS, { ...PUT, key: keyAt(errors.length) }).error);
+      await new Promise<void>((resolve) => cluster.clock.defer(resolve));
+    }
+    const outcomes = await cluster.settle(Promise.all(errors));
+    const acknowledged = outcomes.flatMap((error, index) => (error === null ? keyAt(index) : []));
+    const { reader } = cluster.at('n3').node.state;
+    expect(acknowledged.length).toBeGreaterThan(1);
+    expect(acknowledged.filter((each) => reader.get(key(each))?.version !== 1)).toEqual([]);
   });
 });
 

@@ -36,4 +36,13 @@ export const FIXES_2_0_NODES = [
     tests: ['test/e2e/sync/sources.test.ts'],
     undoes: { release: '2.0.0', fix: 'deletes what another author synced' },
   },
+  {
+    id: 'held-write-overwritten',
+    breaks: 'a write that waits for a node to start is replaced by a later one, and acknowledged',
+    file: 'libs/node-service/src/upgrade/serving-barrier.ts',
+    find: 'const kept = new Uint8Array(command);',
+    replace: 'const kept = command;',
+    tests: ['test/e2e/auth/replication.test.ts', '--testNamePattern=has not caught up'],
+    undoes: { release: '2.0.0', fix: 'replaced by a later one' },
+  },
 ];

@@ -27,7 +27,11 @@ export class ServingBarrier {
 
   propose(command: Uint8Array, options?: ProposeOptions): Promise<ApplyResult> {
     const { replica } = this.parts;
-    return this.wait()?.then(() => replica.propose(command, options)) ?? replica.propose(command, options);
+    const waiting = this.wait();
+    if (waiting === null) return replica.propose(command, options);
+    // The caller encodes its next commands into the same array.
+    const kept = new Uint8Array(command);
+    return waiting.then(() => replica.propose(kept, options));
   }
 
   readBarrier(): Promise<LogIndex> {
