@@ -1,4 +1,5 @@
-const WORD_FOR_BOOLEAN = /^(true|false|yes|no|on|off)$/i;
+/** Also with a stray character after it, or with the letters of `false` in another order. */
+const WORD_FOR_BOOLEAN = /^(true|f[alse]{3,5}|yes|no|on|off|(en|dis)abled?|[tfyn01])[ ,;.]?$/i;
 /** A code with leading zeros, a phone number, or a commit hash such as 1234e56. */
 const CODE = /^(-?0\d[\d_]*|\+\d{5,}|\d{2,}e\d{2,}|\de\d{3,}|\d{4,}e\d+)$/i;
 

@@ -259,7 +259,7 @@ function configParts(
     secrets,
     order,
     writeCheck,
-    auditForce: (command, origin, revision) => auditForce({ ...core, reader }, command, { ...origin, revision }),
+    auditForce: (command, origin, written) => auditForce({ ...core, reader }, command, { ...origin, written }),
   });
   return {
     proposer,

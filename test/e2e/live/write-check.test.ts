@@ -52,6 +52,22 @@ describe('a write that a reader rejects', () => {
     });
   });
 
+  it.each(['one client', 'two clients'])('is one of two that are invalid only together, from %s', async (who) => {
+    const fleet = await Fleet.start({ nodes: 3 });
+    await fleet.set(5);
+    const range = z.object({ min: z.int().default(1), max: z.int() }).refine(({ min, max }) => min <= max);
+    await fleet.add({ validate: range });
+    const other = who === 'one client' ? fleet.config : (await fleet.finish(fleet.cluster.connect())).config('app');
+    const outcomes = async (max: number, min: number): Promise<readonly string[]> => {
+      const both = Promise.allSettled([fleet.config.set('limits/max', max), other.set('limits/min', min)]);
+      return (await fleet.finish(both)).map(({ status }) => status).sort();
+    };
+    expect(await outcomes(6, 2)).toEqual(['fulfilled', 'fulfilled']);
+    expect(await outcomes(3, 4)).toEqual(['fulfilled', 'rejected']);
+    await fleet.pass();
+    expect(await fleet.states()).toEqual(['current']);
+  });
+
   it('is put to a few instances of each kind, and to the oldest and the newest', async () => {
     const fleet = await Fleet.start();
     const instances = [];
@@ -90,6 +106,27 @@ describe('a write without effect', () => {
     for (const other of ['limits/burst', 'limits/max2', 'colour']) await write(fleet, other, 1);
   });
 
+  it('is not a similar key that comes with the declared one', async () => {
+    const fleet = await Fleet.start();
+    await fleet.add({ validate: upTo(5) });
+    await fleet.finish(fleet.config.import('limits: {checkout: true, checkouts: 2}', { format: 'yaml' }));
+  });
+
+  it('is refused if keys below hide one of several settings', async () => {
+    const fleet = await Fleet.start();
+    await fleet.add({ layers: ['app', 'team'] });
+    await fleet.set(7, 'limits/min', 'team');
+    const apply = (key: string, value: unknown) =>
+      fleet.finish(
+        fleet.config.apply([
+          { key: 'limits/burst', value: key },
+          { key, value },
+        ]),
+      );
+    await expect(apply('limits', { max: 4 })).rejects.toMatchObject(refused('SHADOWED'));
+    await apply('limits/min', 2);
+  });
+
   it('is refused if keys below or later layers hide it from every reader', async () => {
     const fleet = await Fleet.start();
     await fleet.set({ max: 3 }, 'limits');
@@ -104,6 +141,9 @@ describe('a write without effect', () => {
 
 it.each([
   ['on: true', 'on: no', 'yaml'],
+  ['on: true', 'on: false,', 'yaml'],
+  ['on: true', 'on: flase', 'yaml'],
+  ['on: true', 'on: disabled', 'yaml'],
   ['v: 1.9.2', 'v: 1.10', 'yaml'],
   ['v: "1.9"', '{"v": 1.10}', 'json'],
   ['a: 1', 'commit: 1234e56', 'yaml'],

@@ -47,7 +47,7 @@ function world() {
     checker: new SchemaChecker({ reader, sealer, jobs, scheduler }),
     secrets,
     order: new SessionOrder(clock),
-    writeCheck: { refusals: () => [] },
+    writeCheck: { refusals: () => [], ended: () => undefined },
     auditForce: async () => undefined,
   });
   const limit = (maximum: number, prefix = 'max', more: object = {}): void => {

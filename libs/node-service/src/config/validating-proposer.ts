@@ -30,8 +30,8 @@ type Parts = {
   readonly checker: SchemaChecker;
   readonly secrets: SecretWrites;
   readonly order: SessionOrder;
-  readonly writeCheck: Pick<WriteCheck, 'refusals'>;
-  readonly auditForce: (command: Command, origin: CommandOrigin, revision: number) => Promise<void>;
+  readonly writeCheck: Pick<WriteCheck, 'refusals' | 'ended'>;
+  readonly auditForce: (command: Command, origin: CommandOrigin, written: string) => Promise<void>;
 };
 /** One item for each command. `checked` is what goes into the log. */
 type Validated = {
@@ -60,13 +60,18 @@ function asValueCommand(command: Command): ValueCommand {
   return command.type === 'transaction' || writesSettings(command) ? command : NO_CHANGE;
 }
 
-const isWritten = (
-  command: Command,
-  outcome: Outcome,
-): outcome is Extract<Outcome, { readonly type: 'configChanged' | 'rolloutChanged' }> =>
+type Written = Extract<Outcome, { readonly type: 'configChanged' | 'rolloutChanged' }>;
+
+const writtenAs = (outcome: Written): string =>
+  outcome.type === 'configChanged' ? `revision ${outcome.revision}` : `roll-out ${outcome.id}`;
+
+const isWritten = (command: Command, outcome: Outcome): outcome is Written =>
   outcome.type === 'configChanged'
     ? outcome.count > 0
-    : outcome.type === 'rolloutChanged' && outcome.id > 0 && !('isPlan' in command && command.isPlan);
+    : outcome.type === 'rolloutChanged' &&
+      outcome.id > 0 &&
+      command.type !== 'syncPlan' &&
+      !('isPlan' in command && command.isPlan);
 
 const writesSettings = (command: Command): command is ValueCommand =>
   isChangeCommand(command) || settingValuesOf(command).length > 0;
@@ -128,12 +133,12 @@ export class ValidatingProposer {
   }
 
   /** Marks the writes that the `WriteCheck` refuses as invalid. The log then tells a repeat of one that was stored. */
-  private reviewed(validated: Validated, origin: CommandOrigin): Validated | Promise<Validated> {
+  private reviewed(validated: Validated, origin: CommandOrigin, proposal: object): Validated | Promise<Validated> {
     const { prepared, checks, checked } = validated;
     const valid = prepared.map((each, at) =>
       each instanceof WireError || checks[at]?.verdict === 'invalid' ? null : each,
     );
-    return andThen(this.parts.writeCheck.refusals(valid, origin), (refusals) => {
+    return andThen(this.parts.writeCheck.refusals(valid, origin, proposal), (refusals) => {
       const [first = null] = refusals;
       if (refusals.every((each) => each === null)) return validated;
       if (origin.type === 'none' && prepared.length === 1 && first !== null) throw first;
@@ -155,12 +160,15 @@ export class ValidatingProposer {
     origin: CommandOrigin,
     attemptsLeft: number,
   ): Promise<BatchResult> {
-    const validating = andThen(this.validate(commands, origin), (validated) => this.reviewed(validated, origin));
+    const validating = andThen(this.validate(commands, origin), (validated) =>
+      this.reviewed(validated, origin, commands),
+    );
     const propose = ({ checked }: Validated): Promise<BatchResult> => this.proposer.propose(checked, origin);
-    const result = await (origin.type === 'session' &&
-    (validating instanceof Promise || this.order.isHeld(origin.leaseId))
-      ? this.order.inTurn(origin.leaseId, validating, propose)
-      : andThen(validating, propose));
+    const result = await (
+      origin.type === 'session' && (validating instanceof Promise || this.order.isHeld(origin.leaseId))
+        ? this.order.inTurn(origin.leaseId, validating, propose)
+        : andThen(validating, propose)
+    ).finally(() => this.parts.writeCheck.ended(commands));
     const { prepared, checks } = await validating;
     const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>
       outcome.type === 'refused'
@@ -170,7 +178,7 @@ export class ValidatingProposer {
     for (const [index, outcome] of outcomes.entries()) {
       const command = commands[index];
       if (command !== undefined && skippedCheckOf(command) === 'forced' && isWritten(command, outcome))
-        await this.parts.auditForce(command, origin, outcome.revision);
+        await this.parts.auditForce(command, origin, writtenAs(outcome));
     }
     const isStale = outcomes.map((outcome) => outcome.type === 'refused' && outcome.code === 'SCHEMA_CHANGED');
     if (attemptsLeft === 1 || !isStale.includes(true)) return { ...result, outcomes };

@@ -41,13 +41,14 @@ export class LiveValue<Value extends object> {
   #judged: { readonly state: FeedState; readonly content: string; reason: string | null } | null;
   #steps: Promise<void> = Promise.resolve();
 
-  /** @param first has been applied */ /** Whether the judged settings are valid, and only `apply` has failed for them. */
+  /** Whether the judged settings are valid, and only `apply` has failed for them. */
   #isUnapplied = false;
   #retry: AbortController | null = null;
   #retryCount = 0;
   /** During a retry, the failure that has been reported already. */
   #repeatedReason: string | null = null;
 
+  /** @param first has been applied */
   constructor(
     private readonly parts: ValueParts<Value>,
     first: FeedState & { readonly value: Value },

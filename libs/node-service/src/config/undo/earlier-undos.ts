@@ -6,6 +6,9 @@ import { wireError } from '../../wire/wire-error.js';
 import { isSame } from '../sync/json-values.js';
 import { lastStep, type Step } from './past-change.js';
 
+/** A switch that is flipped for a new incident has had that value before, too. */
+const MAX_TAKING_BACK_MS = 24 * 3_600_000;
+
 export const undoComment = (revision: number): string => `undo of revision ${revision}`;
 /** The dashboard leaves out the "of". */
 export const isUndoComment = (comment: string): boolean => /^undo (of )?revision \d+( \[forced\])?$/.test(comment);
@@ -47,7 +50,7 @@ export function* meantChange(reader: StateReader, last: readonly Step[]): Steps<
 }
 
 /**
- * An undo under a comment of its own, a rollback and a repair by hand look alike: they restore earlier values. Only a
+ * An undo under a comment of its own, a rollback and a repair by hand look alike: they restore recent values. Only a
  * caller who did that themselves, and gave no reason, is taken to know. @throws WireError
  */
 export function* refuseSecondUndo(
@@ -62,7 +65,7 @@ export function* refuseSecondUndo(
     const written = steps.filter(({ version }) => version.value !== null);
     if (written.length === 0) return;
     for (const step of written) {
-      if (!restoresEarlier(reader, step)) return;
+      if (!restoresEarlier(reader, step, MAX_TAKING_BACK_MS)) return;
       yield 8;
     }
   }
@@ -72,8 +75,16 @@ export function* refuseSecondUndo(
   );
 }
 
-const restoresEarlier = ({ configHistory }: StateReader, { version: { key, value, modRevision } }: Step): boolean =>
-  configHistory.versions(key).some((each) => each.modRevision < modRevision && isSame(each.value, value));
+/** Whether the setting had the step's value before, at most `withinMs` earlier. */
+const restoresEarlier = ({ configHistory }: StateReader, { version }: Step, withinMs: number = Infinity): boolean =>
+  configHistory
+    .versions(version.key)
+    .some(
+      (each, at, all) =>
+        each.modRevision < version.modRevision &&
+        isSame(each.value, version.value) &&
+        version.updatedAtMs - (all[at + 1] ?? each).updatedAtMs <= withinMs,
+    );
 
 /** The revision of the sync whose value this step has replaced with an earlier one. */
 function syncTakenBack(reader: StateReader, step: Step): number | undefined {

@@ -6,8 +6,8 @@ import { textOfBytes } from '../../wire/key-text.js';
 import { parsed } from '../planner/shadows.js';
 import type { Layers } from './intended-writes.js';
 
-/** That of `"False"`. */
-const MAX_WORD_BYTES = 7;
+/** That of `"disabled,"`. */
+const MAX_WORD_BYTES = 11;
 const MAX_VERSION_BYTES = 64;
 const QUOTE = 0x22;
 

@@ -15,11 +15,11 @@ const MAX_NAMESPACES = 8;
 export async function auditForce(
   { reader, proposer }: { readonly reader: StateReader; readonly proposer: Pick<Proposer, 'propose'> },
   command: Command,
-  { credential = '', revision }: Pick<CommandOrigin, 'credential'> & { readonly revision: number },
+  { credential = '', written }: Pick<CommandOrigin, 'credential'> & { readonly written: string },
 ): Promise<void> {
   if (!reader.auth.isEnabled || !isChangeCommand(command)) return;
   const prefixes = new Set(command.writes.map(({ name }) => namespacePrefixOf(command.prefix + name)));
-  const detail = `revision ${revision}, by ${reader.auth.actor(credential, 0)?.identity ?? '(unknown)'}`;
+  const detail = `${written}, by ${reader.auth.actor(credential, 0)?.identity ?? '(unknown)'}`;
   const notes = [...prefixes].slice(0, MAX_NAMESPACES).map((prefix): Command => ({
     type: 'auditNote',
     action: 'config.force',

@@ -1,6 +1,6 @@
 // Finds the writes that no running reader would see.
 import { isFolder, keysAbove } from '@latchkey/config/rules';
-import type { ConfigWarning } from '@latchkey/contracts';
+import { SECRET_MASK, type ConfigWarning } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import {
   folderOf,
@@ -27,35 +27,41 @@ const NULL_JSON = Buffer.from('null');
 const MAX_DEPTH = 16;
 
 /**
- * Objects to a write of which readers would see nothing, and to one setting of which keys below hide a change. A larger write
- * may change a default that a later layer overrides.
+ * Objects to a write of which readers would see nothing, and to any change that keys below hide. A larger write may change a
+ * default that a later layer overrides.
  */
 export function* hiddenWrites(scene: Scene, views: readonly Reader[]): Steps<readonly ConfigWarning[]> {
   const { reader, layers } = scene;
   const isSingle = layers.size === 1 && [...layers.values()].every(({ size }) => size === 1);
-  const [keys, below, later] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const [covered, below] = [new Set<string>(), new Set<string>()];
+  const [overridden, later] = [new Set<string>(), new Set<string>()];
   let hasEffect = false;
   for (const [prefix, values] of layers)
     for (const [name, value] of values) {
       yield;
+      // Once the write has an effect, only keys below can refuse it.
+      if (hasEffect && currentKeys(reader, `${prefix}${name}/`).next().done === true) continue;
       const touched = views.filter((view) => view.prefixes.includes(prefix) && namesOf(values).touches(view));
       const stored = reader.get(toKey(prefix + name))?.value;
-      if (value === null && stored !== undefined) return [];
+      // A larger write may repeat a stored value, as a script that seeds the settings does.
+      if (stored !== undefined && (value === null || (!isSingle && Buffer.compare(stored, value) === 0))) {
+        hasEffect = true;
+        continue;
+      }
       for (const field of value === null ? [] : changedFields(prefix, name, { stored, value })) {
         const hiders: string[] = [];
         const readers = touched.filter((view) => reads(view, field));
         for (const view of readers) hiders.push(...(yield* hiderOf(scene, view, field)));
         hasEffect ||= hiders.length < readers.length;
-        if (hasEffect && !isSingle) return [];
         if (hiders.length < readers.length) continue;
         for (const key of hiders) {
-          keys.add(textOfBytes(name));
+          (key.startsWith(prefix) ? covered : overridden).add(textOfBytes(name));
           if (!key.startsWith(prefix)) later.add(textOfBytes(key).split('/')[1] ?? '');
           else below.add(mayRead(scene, key) ? textOfBytes(key.slice(prefix.length)) : namespaceOfPrefix(prefix));
         }
       }
     }
-  return warningAbout('SHADOWED', hasEffect && below.size === 0 ? [] : [...keys], (named) =>
+  return warningAbout('SHADOWED', hasEffect || below.size > 0 ? [...covered] : [...overridden], (named) =>
     below.size > 0
       ? `keys below ${named} override it (${firstOf(below)}); set those, or delete them with --replace (replace: true)`
       : `every instance that reads ${named} has a later layer that overrides it (${firstOf(later)}); change it there`,
@@ -75,7 +81,9 @@ function changedFields(
   { stored, value }: { readonly stored: Uint8Array | undefined; readonly value: Uint8Array },
 ): readonly Field[] {
   const before = new Map(stored === undefined ? [] : fieldsOf(name, valueOf(stored)));
-  const all = Array.from(fieldsOf(name, valueOf(value)), ([path, each]) => ({ prefix, name, path, value: each }));
+  const all = Array.from(fieldsOf(name, valueOf(value)), ([path, each]) => ({ prefix, name, path, value: each }))
+    // The mask stands for the secret below.
+    .filter(({ value: each }) => each !== SECRET_MASK);
   const changed = all.filter(({ path, value: each }) => !isSame(before.get(path), each));
   // To remove a field is a change too, which this does not judge.
   return changed.length > 0 || before.size > all.length ? changed : all;

@@ -26,7 +26,12 @@ const slip = (typed: string, meant: string): ConfigWarning => ({
   message: `no running instance uses ${typed}; did you mean ${meant}?`,
 });
 
-export function* slippedKeys(scene: Scene, views: readonly Reader[], poll: Poll): Steps<readonly ConfigWarning[]> {
+/** A write that also sets the similar key knows both. A sync has a rule of its own for a key that it replaces. */
+export function* slippedKeys(
+  scene: Scene & { readonly isSync: boolean },
+  views: readonly Reader[],
+  poll: Poll,
+): Steps<readonly ConfigWarning[]> {
   for (const [prefix, values] of scene.layers) {
     const own = views.filter(({ prefixes }) => prefixes.includes(prefix));
     const replies = poll.accepting.filter(({ reader }) => reader.prefixes.includes(prefix));
@@ -50,7 +55,9 @@ export function* slippedKeys(scene: Scene, views: readonly Reader[], poll: Poll)
           names.touches(reader) ? (answer.declared ?? siblingsOf(scene, prefix, path)) : [],
         ),
       ];
-      const meant = declared.find((each) => isSlipOf(typed, each));
+      const isKnown = (key: string): boolean =>
+        values.has(bytesOfText(key)) && (scene.isSync || values.get(bytesOfText(key)) !== null);
+      const meant = declared.find((each) => isSlipOf(typed, each) && !isKnown(each));
       if (meant !== undefined) return [slip(typed, meant)];
     }
   }

@@ -17,6 +17,7 @@ import { wireError, type WireError } from '../../wire/wire-error.js';
 import { skippedCheckOf } from '../config-command.js';
 import { warningAbout } from '../planner/warning-text.js';
 import { alteredValues } from './altered-values.js';
+import { ConcurrentWrites } from './concurrent-writes.js';
 import { hiddenWrites } from './hidden-writes.js';
 import { intendedWrites, maySetOrDelete, type Layers } from './intended-writes.js';
 import { pollReaders, type PollParts, type Reply } from './poll-readers.js';
@@ -25,6 +26,9 @@ import { slippedKeys, slippedNamespace } from './slipped-keys.js';
 
 /** A busy follower is always a little behind, and must not catch up for each write. */
 const CATCH_UP_INTERVAL_MS = 100;
+
+/** How often a write asks again because another has passed meanwhile. */
+const MAX_REPEATED_POLLS = 2;
 
 /** Only ever the reason of a refusal, and never a warning. */
 const REJECTED = 'REJECTED';
@@ -38,12 +42,14 @@ type Parts = PollParts & {
 type Refusals = readonly (WireError | null)[];
 /** `isAsked`: a check or roll-out of its own asks every reader. `mayBeHidden`: a sync keeps every layer in git, and plans what they hide. */
 type Terms = {
+  readonly proposal: object;
   readonly may: Guard['may'];
   readonly deadlineMs: number;
   readonly isAsked: boolean;
   /** Its own check also refuses every unused key. */
   readonly isStrict?: boolean;
   readonly mayBeHidden: boolean;
+  readonly isSync?: boolean;
 };
 
 /** The error of a write that `force` would let through. */
@@ -58,12 +64,20 @@ export function refusalOf(warnings: readonly ConfigNote[]): WireError {
  * reader would see, or whose text has been altered. Silence is no objection.
  */
 export class WriteCheck {
+  private readonly concurrent = new ConcurrentWrites();
   private caughtUpAtMs = -Infinity;
 
   constructor(private readonly parts: Parts) {}
 
-  /** Gives the refusal of each command, or null. Synchronous if nobody reads what they write. */
-  refusals(commands: readonly (Command | null)[], origin: CommandOrigin): Refusals | Promise<Refusals> {
+  /**
+   * Gives the refusal of each command, or null. Synchronous if nobody reads what they write.
+   * @param proposal must be passed to `ended` afterwards
+   */
+  refusals(
+    commands: readonly (Command | null)[],
+    origin: CommandOrigin,
+    proposal: object,
+  ): Refusals | Promise<Refusals> {
     const { reader, clock, isBehind, mayOf } = this.parts;
     const due = commands.map((each) => (each !== null && isChecked(each) ? each : null));
     const all = due.filter((each) => each !== null);
@@ -73,11 +87,22 @@ export class WriteCheck {
     if (mustCatchUp) this.caughtUpAtMs = clock.nowMs();
     // A condition that fails here may hold at the leader.
     const isQuiet = layers.size === 0 ? !isBehind() : this.viewsOf(layers).length === 0;
-    return !mustCatchUp && isQuiet && this.ownObjections(layers, may).length === 0 ? [] : this.judgeAll(due, may);
+    return !mustCatchUp && isQuiet && this.ownObjections(layers, may).length === 0
+      ? []
+      : this.judgeAll(due, may, proposal);
   }
 
-  private async judgeAll(commands: readonly (Command | null)[], may: Guard['may']): Promise<Refusals> {
+  ended(proposal: object): void {
+    this.concurrent.ended(proposal);
+  }
+
+  private async judgeAll(
+    commands: readonly (Command | null)[],
+    may: Guard['may'],
+    proposal: object,
+  ): Promise<Refusals> {
     const { reader, clock, readBarrier } = this.parts;
+    this.concurrent.started(proposal);
     await readBarrier();
     const deadlineMs = clock.nowMs() + MAX_WAIT_MS;
     const all = commands.filter((each) => each !== null);
@@ -85,30 +110,41 @@ export class WriteCheck {
     if (all.length > 1 && all.every((each) => !isChangeCommand(each) || each.type === 'configChange')) {
       const joint = intendedWrites(reader, all);
       const parts = all.map((each) => intendedWrites(reader, [each]));
-      const terms = { may, deadlineMs, isAsked: false, mayBeHidden: true };
+      const terms = { proposal, may, deadlineMs, isAsked: false, mayBeHidden: true };
       if (sizeOf(joint) === parts.reduce((sum, each) => sum + sizeOf(each), 0) && !(await this.judge(joint, terms)))
         return Promise.all(commands.map(async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), may)));
     }
     return Promise.all(
       commands.map(
-        async (each) => each && this.judge(intendedWrites(reader, [each]), { may, deadlineMs, ...roleOf(each) }),
+        async (each) =>
+          each && this.judge(intendedWrites(reader, [each]), { proposal, may, deadlineMs, ...roleOf(each) }),
       ),
     );
   }
 
   private async judge(
     layers: Layers,
-    { may, deadlineMs, isAsked, isStrict = false, mayBeHidden }: Terms,
+    { proposal, may, deadlineMs, isAsked, isStrict = false, isSync = false, mayBeHidden }: Terms,
   ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
     const own = this.ownObjections(layers, may);
     if (own.length > 0) return refusalOf(own);
     const hidden = mayBeHidden ? null : await this.judgeEffect(layers, may);
     if (hidden !== null || isStrict) return hidden;
-    const poll = await pollReaders(this.parts, layers, deadlineMs);
+    const turn = this.concurrent.turnOf(proposal, layers, this.viewsOf(layers));
+    const poll = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
     if (poll.rejection !== null) return isAsked ? null : refusalOf(this.rejectionBy(poll.rejection, layers, may));
-    const slips = await schedulerOf(clock).share(slippedKeys({ reader, layers, may }, this.viewsOf(layers), poll));
-    return slips.length > 0 ? refusalOf(slips) : null;
+    const slips = await schedulerOf(clock).share(
+      slippedKeys({ reader, layers, may, isSync }, this.viewsOf(layers), poll),
+    );
+    if (slips.length > 0) return refusalOf(slips);
+    if (isAsked) return null;
+    for (let count = 0; count < MAX_REPEATED_POLLS && turn.isOvertaken(); count += 1) {
+      const { rejection } = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
+      if (rejection !== null) return refusalOf(this.rejectionBy(rejection, layers, may));
+    }
+    turn.pass();
+    return null;
   }
 
   private async judgeEffect(layers: Layers, may: Guard['may']): Promise<WireError | null> {
@@ -148,18 +184,18 @@ export class WriteCheck {
 
 const sizeOf = (layers: Layers): number => [...layers.values()].reduce((sum, { size }) => sum + size, 0);
 
-/** A plan stores nothing. */
+/** A plan stores nothing, but that of a folder says whether its sync would be refused. */
 const isChecked = (command: Command): boolean =>
   maySetOrDelete(command) &&
   skippedCheckOf(command) === undefined &&
-  command.type !== 'syncPlan' &&
   !(command.type === 'checkStart' && command.isPlan);
 
-function roleOf(command: Command): Omit<Terms, 'may' | 'deadlineMs'> {
-  const isSync = command.type === 'syncStep' || command.type === 'syncCommit';
+function roleOf(command: Command): Omit<Terms, 'proposal' | 'may' | 'deadlineMs'> {
+  const isSync = command.type === 'syncStep' || command.type === 'syncCommit' || command.type === 'syncPlan';
   return {
     isAsked: 'plan' in command || ('rollout' in command && command.rollout !== null),
     mayBeHidden: isSync,
+    isSync,
     isStrict: command.type === 'checkStart' && command.isStrict,
   };
 }

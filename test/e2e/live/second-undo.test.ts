@@ -1,0 +1,20 @@
+import { expect, it, vi } from 'vitest';
+import { ClusterClock } from '../../../libs/testing/src/cluster-clock.js';
+import { Fleet } from './fleet.js';
+
+it('undoes the flip of a switch in a later incident, but not the undo of a colleague', async () => {
+  const fleet = await Fleet.start();
+  const { config } = fleet;
+  const flip = (comment: string) => fleet.finish(config.set('checkout', false, { comment }));
+  const undo = () => fleet.finish(config.undo({ comment: 'it is over' }));
+  await fleet.finish(config.set('checkout', true));
+  await flip('incident 7');
+  await undo();
+  await expect(undo()).rejects.toThrow('took back an earlier one');
+  const twoDaysLaterMs = Date.now() + 48 * 3_600_000;
+  using _ = vi.spyOn(ClusterClock.prototype, 'wallTimeMs').mockReturnValue(twoDaysLaterMs);
+  await flip('incident 8');
+  await undo();
+  await expect(undo()).rejects.toThrow('took back an earlier one');
+  expect((await fleet.finish(config.get('checkout')))?.value).toBe(true);
+});
