@@ -28,6 +28,8 @@ export function refuseOthersKeys(parts: ConfigParts, compared: Compared, call: R
   const { changes, own, request } = compared;
   const deleted = [...changes.keys()].filter((key) => changes.get(key) === null && own.has(key));
   if (request.takeOver !== undefined || deleted.length === 0) return;
+  // A token that only plans cannot tell who will sync.
+  if (!call.guard.may({ permission: 'write', range: prefixRange(settingKey(request.namespace)) })) return;
   const isOther = otherAuthors(parts, compared, call);
   const syncedBy = (key: string): string => textOfBytes(own.get(key)?.claim.author ?? '');
   const keys = deleted.filter((key) => isOther(syncedBy(key)));
