@@ -137,6 +137,19 @@ describe('a write without effect', () => {
     await fleet.add();
     await write(fleet, 'limits/min', 2);
   });
+
+  it.each([{}, { all: true }])('may undo a hidden change, but not one that was hidden since: %j', async (options) => {
+    const fleet = await Fleet.start();
+    const undo = () => fleet.finish(fleet.config.undo(options));
+    await fleet.add({ layers: ['app', 'team'] });
+    await fleet.set(7, 'limits/max', 'team');
+    await fleet.set(2);
+    await undo();
+    expect((await fleet.finish(fleet.config.get('limits/max')))?.value).toBe(1);
+    await fleet.set(3);
+    await fleet.set(8, 'limits/max', 'team');
+    await expect(undo()).rejects.toMatchObject(refused('SHADOWED'));
+  });
 });
 
 it.each([

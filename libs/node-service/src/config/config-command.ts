@@ -35,5 +35,15 @@ export const commentOf = ({ comment = '', force }: ChangeContext): string =>
 /** Why a change skips the `WriteCheck`, if it does. The log's codec does not know the field. */
 export const skippedCheckOf = (command: Command): unknown => ('check' in command ? command.check : undefined);
 
+/** Tells the `WriteCheck` which change a command takes back. The log's codec does not know the field. */
+export const asUndoOf = <Given extends Command>(command: Given, undoneRevision: number): Given => ({
+  ...command,
+  undoneRevision,
+});
+
+/** Gives 0 for a command that is no undo. */
+export const undoneRevisionOf = (command: Command): number =>
+  'undoneRevision' in command ? Number(command.undoneRevision) : 0;
+
 /** For a change that leaves every value as readers see it. */
 export const NO_CHECK = { check: 'needless' };

@@ -27,7 +27,7 @@ import { settingPath } from '../../secrets/secret-sealer.js';
 import { checkSize } from '../../secrets/secret-writes.js';
 import { bytesOfText } from '../../wire/key-text.js';
 import { wireError, WireError } from '../../wire/wire-error.js';
-import { changeCommandOf, settingKey } from '../config-command.js';
+import { asUndoOf, changeCommandOf, settingKey } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
 import { commandOf } from '../planner/planned-change.js';
 import { Review } from '../planner/review.js';
@@ -110,7 +110,8 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
     await parts.proposer.rehearse(command);
     return { revision, ...(await scheduler.run(described(parts, all, 'foreseen'))), ...warned([], notes()), undone };
   }
-  const outcome = await untilUndisturbed(() => commit(parts, command, call.origin)).catch((error: unknown) => {
+  const proposal = asUndoOf(command, Math.max(undone.revision, ...run.map((step) => step.revision)));
+  const outcome = await untilUndisturbed(() => commit(parts, proposal, call.origin)).catch((error: unknown) => {
     const isOvertaken = error instanceof WireError && error.body.code === 'REVISION_MISMATCH';
     throw isOvertaken ? editedSince(reader, undone, changedSince()) : error;
   });

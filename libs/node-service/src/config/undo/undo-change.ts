@@ -1,8 +1,10 @@
 import { warned, type RequestOf, type ResultOf } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
+import type { ChangeCommand } from '@latchkey/state-machine';
 import type { RunCall } from '../../requests/handler.js';
 import { undoable } from '../../secrets/past-secrets.js';
 import { WireError } from '../../wire/wire-error.js';
+import { asUndoOf } from '../config-command.js';
 import type { ConfigParts } from '../config-parts.js';
 import { applyPlan } from '../planner/planned-change.js';
 import { authorOf } from '../planner/replaced-values.js';
@@ -45,6 +47,7 @@ export async function undoChange(
       isExact: false,
       targetOf: (current: Snapshot) => schedulerOf(clock).run(undoable(parts, request, current, target)),
       ifRevisions,
+      toProposal: async (command: ChangeCommand) => asUndoOf(command, undone.revision),
       names: (key: string) => ifRevisions.has(key),
     };
     const result = await applyPlan(parts, plan);

@@ -19,7 +19,13 @@ import { parsed } from '../planner/shadows.js';
 import { firstOf, warningAbout } from '../planner/warning-text.js';
 import type { Layers } from './intended-writes.js';
 
-type Scene = { readonly reader: StateReader; readonly layers: Layers; readonly may: Guard['may'] };
+type Scene = {
+  readonly reader: StateReader;
+  readonly layers: Layers;
+  readonly may: Guard['may'];
+  /** That of the change which the write takes back, or 0. */
+  readonly undoneRevision: number;
+};
 /** An innermost value of a written setting. */
 type Field = { readonly prefix: string; readonly name: string; readonly path: string; readonly value: unknown };
 
@@ -68,6 +74,10 @@ export function* hiddenWrites(scene: Scene, views: readonly Reader[]): Steps<rea
   );
 }
 
+/** An undo may take back a change that readers never saw. A key that was written since is an objection, as for any write. */
+const hidTheUndone = ({ reader, undoneRevision }: Scene, key: string): boolean =>
+  (reader.get(toKey(key))?.modRevision ?? Infinity) <= undoneRevision;
+
 const mayRead = ({ may }: Scene, key: string): boolean => may({ permission: 'read', range: singleKey(toKey(key)) });
 
 const reads = ({ path: own, isLayered }: Reader, { name, path }: Field): boolean =>
@@ -115,11 +125,11 @@ function* hiderOf(scene: Scene, view: Reader, field: Field): Steps<readonly stri
       if (held === null || (each !== path && NULL_JSON.equals(held))) continue;
       const isEqual = mayRead(scene, layer + each) && isSame(new Map(fieldsOf(each, valueOf(held))).get(path), value);
       // A key that the same write names is meant to win.
-      return isEqual || written?.has(each) === true ? [] : [layer + each];
+      return isEqual || written?.has(each) === true || hidTheUndone(scene, layer + each) ? [] : [layer + each];
     }
     // A folder wins over a plain value of the same name.
     for (const key of isFolder(value) || value === undefined ? [] : currentKeys(reader, `${layer}${path}/`)) {
-      if (written?.has(key.slice(layer.length)) !== true) return [key];
+      if (written?.has(key.slice(layer.length)) !== true && !hidTheUndone(scene, key)) return [key];
       yield;
     }
     yield;

@@ -14,7 +14,7 @@ import { lastInstanceOf } from '../../instances/wire-instance.js';
 import { shownReason } from '../../rollouts/shown-reason.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { wireError, type WireError } from '../../wire/wire-error.js';
-import { skippedCheckOf } from '../config-command.js';
+import { skippedCheckOf, undoneRevisionOf } from '../config-command.js';
 import { warningAbout } from '../planner/warning-text.js';
 import { alteredValues } from './altered-values.js';
 import { ConcurrentWrites } from './concurrent-writes.js';
@@ -49,6 +49,7 @@ type Terms = {
   /** Its own check also refuses every unused key. */
   readonly isStrict?: boolean;
   readonly mayBeHidden: boolean;
+  readonly undoneRevision?: number;
   readonly isSync?: boolean;
 };
 
@@ -112,7 +113,7 @@ export class WriteCheck {
       const parts = all.map((each) => intendedWrites(reader, [each]));
       const terms = { proposal, may, deadlineMs, isAsked: false, mayBeHidden: true };
       if (sizeOf(joint) === parts.reduce((sum, each) => sum + sizeOf(each), 0) && !(await this.judge(joint, terms)))
-        return Promise.all(commands.map(async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), may)));
+        return Promise.all(commands.map(async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), may, undoneRevisionOf(each))));
     }
     return Promise.all(
       commands.map(
@@ -124,12 +125,12 @@ export class WriteCheck {
 
   private async judge(
     layers: Layers,
-    { proposal, may, deadlineMs, isAsked, isStrict = false, isSync = false, mayBeHidden }: Terms,
+    { proposal, may, deadlineMs, isAsked, isStrict = false, isSync = false, mayBeHidden, undoneRevision = 0 }: Terms,
   ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
     const own = this.ownObjections(layers, may);
     if (own.length > 0) return refusalOf(own);
-    const hidden = mayBeHidden ? null : await this.judgeEffect(layers, may);
+    const hidden = mayBeHidden ? null : await this.judgeEffect(layers, may, undoneRevision);
     if (hidden !== null || isStrict) return hidden;
     const turn = this.concurrent.turnOf(proposal, layers, this.viewsOf(layers));
     const poll = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
@@ -147,9 +148,9 @@ export class WriteCheck {
     return null;
   }
 
-  private async judgeEffect(layers: Layers, may: Guard['may']): Promise<WireError | null> {
+  private async judgeEffect(layers: Layers, may: Guard['may'], undoneRevision: number): Promise<WireError | null> {
     const { reader, clock } = this.parts;
-    const hidden = await schedulerOf(clock).share(hiddenWrites({ reader, layers, may }, this.viewsOf(layers)));
+    const hidden = await schedulerOf(clock).share(hiddenWrites({ reader, layers, may, undoneRevision }, this.viewsOf(layers)));
     return hidden.length > 0 ? refusalOf(hidden) : null;
   }
 
@@ -195,6 +196,7 @@ function roleOf(command: Command): Omit<Terms, 'proposal' | 'may' | 'deadlineMs'
   return {
     isAsked: 'plan' in command || ('rollout' in command && command.rollout !== null),
     mayBeHidden: isSync,
+    undoneRevision: undoneRevisionOf(command),
     isSync,
     isStrict: command.type === 'checkStart' && command.isStrict,
   };
