@@ -244,6 +244,28 @@ groups:
           summary: '{{ or $labels.problem_name "A lock" }} is not released, and callers wait for it'
           description: Run "latchkey problems" for its holder. If the hold is long on purpose, add it to LATCHKEY_LONG_HOLDS.
 
+      - alert: LatchkeyLeaderNotWorking
+        expr: >-
+          max by (job, problem_name) (
+            latchkey_problem{kind="election"} and on (job, instance) latchkey_has_leader == 1
+          ) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No leader does the work of {{ or $labels.problem_name "an election" }}'
+          description: Run "latchkey problems" for the instance and the cause.
+
+      - alert: LatchkeyRunOnceStuck
+        expr: >-
+          max by (job, problem_name) (
+            latchkey_problem{kind="once"} and on (job, instance) latchkey_has_leader == 1
+          ) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ or $labels.problem_name "A task of runOnce" }} does not end, and callers wait for it'
+          description: Run "latchkey problems" for the instance that runs it.
+
       - alert: LatchkeySettingsNotApplied
         expr: >-
           max by (job, problem_name) (

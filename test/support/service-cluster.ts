@@ -90,11 +90,14 @@ export class ServiceCluster {
     return promise;
   }
 
-  /** An SDK client of these nodes. It ends with the cluster's clock. */
-  async connect(ids: readonly string[] = ['n1']): Promise<Latchkey> {
+  /** An SDK client of these nodes. It ends with the cluster's clock. @param wait for a caller that skips no time */
+  async connect(
+    ids: readonly string[] = ['n1'],
+    wait = (opened: Promise<unknown>): Promise<unknown> => this.settle(opened),
+  ): Promise<Latchkey> {
     const parts = { clock: this.clock, nodes: this.nodes, newLeaseId, random: () => 0 };
     const { core } = new TestClient(parts, readSettings({ endpoints: ids.map(endpointOf) }));
-    await this.settle(core.open());
+    await wait(core.open());
     return new Latchkey(core);
   }
 

@@ -19,6 +19,7 @@ import { CONNECTION_MUTANTS } from './connection-mutants.mjs';
 import { EARLY_RENEWAL_MUTANTS } from './early-renewal-mutants.mjs';
 import { TAKEOVER_MUTANTS } from './takeover-mutants.mjs';
 import { FIXES_2_0_SECRETS } from './fixes/2.0.0-secrets.mjs';
+import { FIXES_2_0_PROBLEMS } from './fixes/2.0.0-problems.mjs';
 import { FIXES_2_0_STOPPING } from './fixes/2.0.0-stopping.mjs';
 import { FIXES_2_0_FENCES } from './fixes/2.0.0-fences.mjs';
 import { FIXES_2_0_LIVE_VALUES } from './fixes/2.0.0-live-values.mjs';
@@ -67,6 +68,7 @@ export const MUTANTS = [
   ...FIXES_2_0_LIVE_VALUES,
   ...FIXES_2_0_KEYS_AND_CLIENTS,
   ...FIXES_2_0_SECRETS,
+  ...FIXES_2_0_PROBLEMS,
   ...FIXES_2_0_JOBS,
   ...FIXES_2_0_WRITES,
   ...FIXES_2_0_NODES,

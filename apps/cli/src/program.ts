@@ -10,7 +10,7 @@ import { addDoctorCommand } from './commands/cluster/doctor.js';
 import { addElectCommand } from './commands/locks/elect.js';
 import { addElectionsCommand } from './commands/locks/elections.js';
 import { separateChildArguments } from './commands/arguments/child-arguments.js';
-import { addGlobalOptions } from './commands/arguments/global-options.js';
+import { addGlobalOptions, decodedArguments } from './commands/arguments/global-options.js';
 import { addInitCommand } from './commands/setup/init.js';
 import { addInstancesCommand } from './commands/locks/instances.js';
 import { addKvCommands } from './commands/kv/kv.js';
@@ -71,7 +71,7 @@ export async function runProgram(argv: readonly string[], output: Output = proce
   try {
     assertUtf8Arguments(argv);
     const program = createProgram(output, json);
-    await program.parseAsync(separateChildArguments(program, argv.slice(2)), { from: 'user' });
+    await program.parseAsync(separateChildArguments(program, decodedArguments(argv.slice(2))), { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) {
       // Commander has already printed the message.

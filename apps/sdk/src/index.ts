@@ -31,7 +31,7 @@ export { TimedLockHandle, type TimedLockContext, type TimedLockOptions } from '.
 export type { CampaignOptions, ElectionRunOptions } from './elections/election-handle.js';
 export { ElectionHandle } from './elections/election-handle.js';
 export type { Leader } from './elections/election-observer.js';
-export { Leadership } from './elections/leadership.js';
+export { Leadership, type RunLeadership } from './elections/leadership.js';
 
 export { PartitionGroup, type PartitionOwner } from './partitions/partition-group.js';
 export type { PartitionContext, PartitionHandler } from './partitions/partition-context.js';

@@ -16,10 +16,11 @@ export class OrdersWorker {
     private readonly partners: Partners,
   ) {}
 
-  @LeaderOnly('shipping')
-  async shipPaidOrders({ signal }: LeaderContext): Promise<void> {
+  @LeaderOnly('shipping', { progressTimeoutMs: 60_000 })
+  async shipPaidOrders({ signal, progress }: LeaderContext): Promise<void> {
     await this.store.raiseFence('shipping');
     while (!signal.aborted) {
+      progress();
       const order = await this.store.orders.findOne({ where: { state: 'paid' }, order: { id: 'ASC' } });
       if (order === null) {
         await setTimeout(POLL_INTERVAL_MS);

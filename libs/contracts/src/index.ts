@@ -187,7 +187,15 @@ export { alteredText } from './altered-text.js';
 export { needsReview, warned, WARNING_CODES } from './plan.js';
 export type { ConfigNote, ConfigWarning, InstanceVerdict, ReviewOptions, Warned } from './plan.js';
 export { shellWord } from './shell-word.js';
-export { PROBLEM_AFTER_MS, PROBLEM_KINDS, type Problem, type ProblemKind, type ProblemList } from './problems.js';
+export type { PROBLEM_OPERATIONS } from './operations/problems.js';
+export {
+  PROBLEM_AFTER_MS,
+  PROBLEM_KINDS,
+  UNRETURNED_REPORT_MS,
+  type Problem,
+  type ProblemKind,
+  type ProblemList,
+} from './problems.js';
 export { isLockOfJob, JOB_KINDS, jobResources, type JobKind } from './jobs/job-grants.js';
 export { describeCrashes, escapePartitionName, PartitionKeys, partitionNames } from './jobs/partition-records.js';
 export type {

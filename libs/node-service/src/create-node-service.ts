@@ -146,7 +146,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     past,
     ...settings,
     locks,
-    waits: problems.waits,
+    reports: problems.reports,
     leases,
     ...asking,
     acquisitions,

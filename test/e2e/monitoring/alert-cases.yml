@@ -393,7 +393,25 @@ tests:
         }
       - { series: 'latchkey_problem{job="latchkey",instance="n1",kind="setting"}', values: 0x4 1x9 0x15 }
       - { series: 'latchkey_problem{job="latchkey",instance="n2",kind="setting"}', values: 0x4 1x25 }
+      - { series: 'latchkey_problem{job="latchkey",instance="n1",kind="election"}', values: 0x4 1x9 0x15 }
+      - { series: 'latchkey_problem{job="latchkey",instance="n1",kind="once"}', values: 0x4 1x9 0x15 }
     alert_rule_test:
+      - { alertname: LatchkeyLeaderNotWorking, eval_time: 6m, exp_alerts: [] }
+      - alertname: LatchkeyLeaderNotWorking
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: latchkey }
+            exp_annotations:
+              summary: No leader does the work of an election
+              description: Run "latchkey problems" for the instance and the cause.
+      - { alertname: LatchkeyRunOnceStuck, eval_time: 6m, exp_alerts: [] }
+      - alertname: LatchkeyRunOnceStuck
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: latchkey }
+            exp_annotations:
+              summary: A task of runOnce does not end, and callers wait for it
+              description: Run "latchkey problems" for the instance that runs it.
       - { alertname: LatchkeyLockStuck, eval_time: 6m, exp_alerts: [] }
       - alertname: LatchkeyLockStuck
         eval_time: 10m

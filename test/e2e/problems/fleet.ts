@@ -8,7 +8,11 @@ const NAMESPACES = ['billing', 'shop'];
 const WORKERS_PER_REPLICA = 3;
 const FOR_EVER_MS = 3_600_000;
 
-type Use = { readonly names: readonly string[]; readonly handle: (client: Latchkey) => Pick<LockHandle, 'acquire'> };
+type Use = {
+  readonly names: readonly string[];
+  readonly isShared?: true;
+  readonly handle: (client: Latchkey) => Pick<LockHandle, 'acquire'>;
+};
 type Replica = { readonly client: Latchkey; isRunning: boolean; hang: Promise<void> | null };
 
 const usesOf = (id: number): readonly Use[] => [
@@ -16,7 +20,7 @@ const usesOf = (id: number): readonly Use[] => [
   { names: ['b'], handle: (client) => client.lock('b') },
   { names: ['b', 'c'], handle: (client) => client.lockAll(['b', 'c']) },
   { names: ['pool'], handle: (client) => client.semaphore('pool', { permits: 2 }) },
-  { names: ['catalog'], handle: (client) => client.rwLock('catalog').read() },
+  { names: ['catalog'], isShared: true, handle: (client) => client.rwLock('catalog').read() },
   { names: ['catalog'], handle: (client) => client.rwLock('catalog').write() },
   // Only callers of one client want this lock, so its waiters never reach a queue.
   { names: [`own/${id}`], handle: (client) => client.lock(`own/${id}`) },
@@ -73,7 +77,7 @@ export class Fleet {
     }
     for (let count = 0; count < WORKERS_PER_REPLICA; count += 1) void this.work(replica, usesOf(id));
     // These wait for ever on purpose.
-    for (const name of ['long/leader', 'once/migrate', 'partitions/feeds', 'cron/report'])
+    for (const name of ['long/leader', 'partitions/feeds', 'cron/report'])
       client
         .lock(name)
         .acquire()
@@ -114,7 +118,7 @@ export class Fleet {
       timer.cancel();
       waited(lock !== null);
       if (lock === null) continue;
-      lock.signal.addEventListener('abort', model.holds(use.names));
+      lock.signal.addEventListener('abort', model.holds(use.names, use.isShared));
       const isHung = this.options.hasIncidents && chance(12) === 0;
       await this.sleep(isHung ? 65_000 + chance(120_000) : chance(chance(6) === 0 ? 40_000 : 2_000));
       await lock.release().catch(() => undefined);

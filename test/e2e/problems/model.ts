@@ -10,17 +10,25 @@ class LockStory {
   grantedAtMs = 0;
   gaveUpAtMs = -Infinity;
   releasedAtMs = -Infinity;
-  holderCount = 0;
+  /** Oldest first. */
+  readonly holds = new Set<{ readonly sinceMs: number; readonly isShared: boolean }>();
   /** When each present wait began. */
   readonly waits = new Set<{ readonly sinceMs: number }>();
 
   /** With a positive margin: certainly. With a negative one: possibly. */
   isStuck(nowMs: number, marginMs: number): boolean {
     const isWaitedFor = [...this.waits].some(({ sinceMs }) => nowMs - sinceMs >= marginMs);
+    const [oldest] = this.holds;
+    if (oldest === undefined) return false;
+    const idleSinceMs = oldest.isShared ? oldest.sinceMs : this.grantedAtMs;
+    // A node that restarts may forget it, so the longer memory is only possible.
+    const isOnOldHold = marginMs < 0 && this.gaveUpAtMs - idleSinceMs >= MINUTE_MS + marginMs;
     const agoMs = nowMs - this.gaveUpAtMs;
     const hasGivenUp =
-      this.gaveUpAtMs - this.releasedAtMs > marginMs && agoMs >= marginMs && agoMs < MINUTE_MS - marginMs;
-    return this.holderCount > 0 && nowMs - this.grantedAtMs >= MINUTE_MS + marginMs && (isWaitedFor || hasGivenUp);
+      this.gaveUpAtMs - this.releasedAtMs > marginMs &&
+      agoMs >= marginMs &&
+      agoMs < (isOnOldHold ? 10 : 1) * MINUTE_MS - marginMs;
+    return nowMs - idleSinceMs >= MINUTE_MS + marginMs && (isWaitedFor || hasGivenUp);
   }
 }
 
@@ -45,13 +53,17 @@ export class Model {
   }
 
   /** A caller has got the locks. Call the result when it no longer has them. */
-  holds(names: readonly string[]): () => void {
+  holds(names: readonly string[], isShared = false): () => void {
     this.notePossible();
     const locks = names.map((name) => this.lock(name));
-    for (const lock of locks) Object.assign(lock, { grantedAtMs: this.nowMs(), holderCount: lock.holderCount + 1 });
+    const hold = { sinceMs: this.nowMs(), isShared };
+    for (const lock of locks) Object.assign(lock, { grantedAtMs: this.nowMs() }).holds.add(hold);
     return () => {
       this.notePossible();
-      for (const lock of locks) Object.assign(lock, { releasedAtMs: this.nowMs(), holderCount: lock.holderCount - 1 });
+      for (const lock of locks) {
+        if (!isShared || [...lock.holds][0] === hold) lock.releasedAtMs = this.nowMs();
+        lock.holds.delete(hold);
+      }
     };
   }
 

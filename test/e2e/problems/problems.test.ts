@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import type { Grant, ProblemList } from '@latchkey/contracts';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { expect, it, onTestFinished } from 'vitest';
@@ -22,7 +23,14 @@ it('has one list in the route, the metrics, the CLI and doctor, whose command en
   const { endpoints } = cluster;
   const client = await billing(endpoints);
   await expect.poll(async () => (await runCli(endpoints, ['problems'])).code).toBe(0);
-  expect(await countsOf(cluster.url('n1'))).toEqual({ lock: 0, setting: 0, job: 0, partitions: 0 });
+  expect(await countsOf(cluster.url('n1'))).toEqual({
+    lock: 0,
+    election: 0,
+    once: 0,
+    setting: 0,
+    job: 0,
+    partitions: 0,
+  });
 
   const { revision } = await client.config('billing').set('limit', -1, { force: true });
   const fail = (): never => {
@@ -34,7 +42,9 @@ it('has one list in the route, the metrics, the CLI and doctor, whose command en
   for (const url of endpoints) {
     const all = ['setting billing', 'job invoices', 'partitions feeds'];
     await expect.poll(async () => namesOf(await listOf(url))).toEqual(all);
-    await expect.poll(() => countsOf(url)).toEqual({ lock: 0, setting: 1, job: 1, partitions: 1 });
+    await expect
+      .poll(() => countsOf(url))
+      .toEqual({ lock: 0, election: 0, once: 0, setting: 1, job: 1, partitions: 1 });
   }
   const { code, stdout } = await runCli(endpoints, ['problems']);
   expect(code).toBe(1);
@@ -89,6 +99,62 @@ it('gives neither name nor cause to a token that may not read it, and a secret t
   expect((await run(['problems'], { LATCHKEY_ENDPOINTS: cluster.url })).code).toBe(8);
 });
 
+it('hides a job from a token that may read only some of its keys', async () => {
+  await using cluster = await SecuredCluster.start({ size: 1 });
+  const client = await billing([cluster.url], cluster.adminToken);
+  await client.cron('invoices', '0 3 1 1 *', () => Promise.reject(new Error('no bank')), { logger: SILENT });
+  await client
+    .job('invoices')
+    .run()
+    .catch(() => undefined);
+  const seenBy = async (identity: string, ...names: readonly string[]): Promise<string> => {
+    const { token } = await cluster.issue(
+      identity,
+      names.map((name) => ({ permission: 'read', resource: 'key', name })),
+    );
+    return (await fetch(`${cluster.url}/v1/problems`, { headers: bearer(token) })).text();
+  };
+  let count = 0;
+  await expect.poll(() => seenBy(`both-${++count}`, 'cron/invoices', 'latchkey-jobs/invoices/')).toContain('no bank');
+  for (const name of ['cron/invoices', 'latchkey-jobs/invoices/'])
+    expect(JSON.parse(await seenBy(`one-${++count}`, name))).toMatchObject({ problems: [], hiddenCount: 1 });
+});
+
+it('stays empty while a group starts, and while a job and the group are handed over', async () => {
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  const started: string[] = [];
+  const work =
+    (name: string) =>
+    async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+      started.push(name);
+      await once(signal, 'abort');
+      signal.throwIfAborted();
+    };
+  const start = async (): Promise<Latchkey> => {
+    const client = await billing(cluster.endpoints);
+    await client.cron('export', '0 3 1 1 *', work('job'), { catchUp: true, logger: SILENT });
+    await client.partitions('feeds', { names: ['acme'], settleMs: 500, logger: SILENT }).join(work('feed'));
+    return client;
+  };
+  const seen = new Set<string>();
+  const look = async (): Promise<number> => {
+    for (const { cause } of (await listOf(cluster.url('n1'))).problems) seen.add(cause);
+    return started.length;
+  };
+  let replica = await start();
+  replica
+    .job('export')
+    .run()
+    .catch(() => undefined);
+  for (const count of [2, 4]) {
+    await expect.poll(look, { interval: 5 }).toBe(count);
+    await replica.shutdown({ timeoutMs: 2_000 });
+    await look();
+    replica = await start();
+  }
+  expect([...seen]).toEqual([]);
+});
+
 it('says that the list is incomplete without a leader, and does not exit with 0', async () => {
   await using cluster = await ServerCluster.start({ size: 2, storage: 'memory' });
   // A node that has never caught up cannot tell whether authentication is on, and refuses the request.
@@ -97,7 +163,14 @@ it('says that the list is incomplete without a leader, and does not exit with 0'
   await expect.poll(() => listOf(cluster.url('n1'))).toMatchObject({ problems: [], complete: false });
   const ended = await runCli([cluster.url('n1')], ['problems']);
   expect(ended).toMatchObject({ code: 3, stdout: expect.stringContaining('The list is incomplete') });
-  expect(await countsOf(cluster.url('n1'))).toEqual({ lock: 0, setting: 0, job: 0, partitions: 0 });
+  expect(await countsOf(cluster.url('n1'))).toEqual({
+    lock: 0,
+    election: 0,
+    once: 0,
+    setting: 0,
+    job: 0,
+    partitions: 0,
+  });
 });
 
 it(

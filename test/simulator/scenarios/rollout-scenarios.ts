@@ -35,6 +35,15 @@ export async function rollOut(run: ScenarioRun): Promise<void> {
   await run.call({ op: 'rolloutHealth', lease, id: start.id });
   await decide(run, started);
   await run.call({ op: 'configReportEnd', lease, reader: 0 });
+  await run.call({
+    op: 'configStartFailed',
+    lease,
+    namespaces: [namespace],
+    path: '',
+    rejectedRevision: 1,
+    reason: 'no',
+  });
+  await run.call({ op: 'holdReport', event: 'failed', space: 'locks', names: [namespace], fencingToken: 1, lease });
   run.checkEqual('the readers in the end', (await run.call({ op: 'configStatus', namespace })).instances, []);
   await run.call({ op: 'leaseAbandon', id: lease });
   run.check(!run.state.leases.has(lease), 'an abandoned lease lives on');

@@ -12,10 +12,18 @@ import { useProblems, useProblemsOf } from './use-problems.js';
 
 const PAGE_SIZE = 10;
 
-type Remedy = { readonly page: string; readonly options?: Readonly<Record<string, string>>; readonly label: string };
+/** `prefix` precedes the name on that page. */
+type Remedy = {
+  readonly page: string;
+  readonly prefix?: string;
+  readonly options?: Readonly<Record<string, string>>;
+  readonly label: string;
+};
 
 const REMEDIES: Readonly<Record<ProblemKind, Remedy>> = {
   lock: { page: 'locks', label: 'Release it' },
+  election: { page: 'elections', label: 'Open the election' },
+  once: { page: 'locks', prefix: 'once/', label: 'Open its lock' },
   setting: { page: 'config', options: { tab: 'instances' }, label: 'Open the namespace' },
   job: { page: 'jobs', options: { kind: 'cron' }, label: 'Open its history and controls' },
   partitions: { page: 'jobs', label: 'Open the group' },
@@ -36,7 +44,7 @@ export function ProblemsPanel(): ReactNode {
             </Paged>
             {hiddenCount > 0 && <Text>Not shown: {counted(hiddenCount, 'problem')} that your roles cannot read.</Text>}
             {complete && count + hiddenCount === 0 && (
-              <Text c="dimmed">No problems with locks, settings, jobs or partitions.</Text>
+              <Text c="dimmed">No problems with locks, elections, settings, jobs or partitions.</Text>
             )}
           </>
         )}
@@ -47,16 +55,16 @@ export function ProblemsPanel(): ReactNode {
 
 function Entry({ problem }: { readonly problem: Problem }): ReactNode {
   const { kind, name, cause } = problem;
-  const { page, options = {}, label } = REMEDIES[kind];
+  const { page, prefix = '', options = {}, label } = REMEDIES[kind];
   return (
     <Stack gap={4} mb="xs" className="wrap">
       <Group gap="xs">
         <Tag tone="bad">{kind}</Tag>
-        <NameLink page={page} name={name} options={options} />
+        <NameLink page={page} name={prefix + name} options={options} />
         <Text span>{cause}</Text>
       </Group>
       <Details problem={problem}>
-        <Anchor size="sm" href={hrefOf(page, name, options)}>
+        <Anchor size="sm" href={hrefOf(page, prefix + name, options)}>
           {label}
         </Anchor>
       </Details>

@@ -19,6 +19,7 @@ const TONES: Readonly<Record<Hold['endReason'], Tone>> = {
   revoked: 'plain',
   expired: 'warn',
   forced: 'bad',
+  maxHoldMs: 'bad',
 };
 
 /** The current and past holds, as bars on one time axis. */

@@ -4,12 +4,13 @@ import { readSnapshot } from '../kv/range-reader.js';
 import { toJsonBytes } from '../kv/text-codec.js';
 import type { EntryRequest } from '../locks/entry-request.js';
 import { checked, DURATION, KEY_PART, optionCheck, REQUIRED_FUNCTION, SIGNAL } from '../options/option-checks.js';
+import { PROGRESS_TIMEOUT } from '../waiting/progress.js';
 import type { WatchStream } from '../watch/watch-stream.js';
 import { CandidateInstances } from './candidate-instances.js';
 import type { Leader } from './election-observer.js';
 import { ElectionView, observeElection } from './election-observer.js';
 import { LeaderRun } from './leader-run.js';
-import { Leadership } from './leadership.js';
+import { Leadership, type RunLeadership } from './leadership.js';
 
 export type CampaignOptions = {
   /** Cancels the campaign. It does not make a leader resign. */
@@ -23,12 +24,18 @@ export type ElectionRunOptions = {
   readonly signal?: AbortSignal;
   /** How long each campaign waits to be elected. Default: no limit. */
   readonly waitMs?: number;
+  /** Without a call of `progress()` for this long, the leader's signal aborts, and the next candidate leads. Default: no limit. */
+  readonly progressTimeoutMs?: number | undefined;
 };
 
 type ObserveOptions = { readonly signal?: AbortSignal };
 
 const checkCampaign = optionCheck<CampaignOptions>('campaign', { waitMs: DURATION, signal: SIGNAL });
-const checkRun = optionCheck<ElectionRunOptions>('run', { waitMs: DURATION, signal: SIGNAL });
+const checkRun = optionCheck<ElectionRunOptions>('run', {
+  waitMs: DURATION,
+  signal: SIGNAL,
+  progressTimeoutMs: PROGRESS_TIMEOUT,
+});
 const checkObserve = optionCheck<ObserveOptions>('observe', { signal: SIGNAL });
 
 /** An election by its name: `latchkey.election('scheduler')`. */
@@ -61,11 +68,12 @@ export class ElectionHandle {
    */
   async run<Result>(
     value: unknown,
-    work: (leadership: Leadership) => Promise<Result> | Result,
+    work: (leadership: RunLeadership) => Promise<Result> | Result,
     options: ElectionRunOptions = {},
   ): Promise<Result | undefined> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
-    const run = new LeaderRun(this.core, this.#request(value, checkRun(options)), work);
+    const { progressTimeoutMs, ...ofCampaign } = checkRun(options);
+    const run = new LeaderRun(this.core, this.#request(value, ofCampaign), work, progressTimeoutMs);
     // It passes on the function's result.
     return run.run() as Promise<Result | undefined>;
   }

@@ -7,8 +7,9 @@ import { callFunction } from '../locks/call-chain.js';
 import type { EntryRequest } from '../locks/entry-request.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import { RETRY_DELAY_MS } from '../waiting/backoff.js';
+import { watchProgress } from '../waiting/progress.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
-import { Leadership } from './leadership.js';
+import { Leadership, type RunLeadership } from './leadership.js';
 
 /** One call of `election.run()`: it campaigns and leads in turn. */
 export class LeaderRun {
@@ -18,7 +19,8 @@ export class LeaderRun {
   constructor(
     private readonly core: ClientCore,
     private readonly request: EntryRequest,
-    private readonly work: (leadership: Leadership) => unknown,
+    private readonly work: (leadership: RunLeadership) => unknown,
+    private readonly progressTimeoutMs: number | undefined,
   ) {}
 
   async run(): Promise<unknown> {
@@ -60,6 +62,21 @@ export class LeaderRun {
     }
   }
 
+  #watchProgress(entry: HeldEntry): () => void {
+    const { core, progressTimeoutMs: limitMs } = this;
+    const timedOut = (error: Error, isAtOnce: boolean): void => {
+      logTo(undefined).warn(`${error.message}, and resigns`);
+      if (isAtOnce) core.queues.reports.send('failed', entry.parts, limitMs);
+      entry.giveUp(error);
+    };
+    return watchProgress(core.platform.clock, core.sleeps, {
+      label: `the leader of ${entry.name}`,
+      limitMs,
+      signal: entry.signal,
+      timedOut,
+    });
+  }
+
   /** Null if the term ended without a result. */
   async #lead(entry: HeldEntry): Promise<{ readonly result: unknown } | null> {
     const { core } = this;
@@ -69,7 +86,12 @@ export class LeaderRun {
     const leadership = new Leadership(name, entry, core.requests);
     try {
       if (this.#stop.signal.aborted || isLost()) return null;
-      const result = await callFunction(core.work, name, entry, () => callJob(this.work, leadership));
+      const context = Object.assign(leadership, { progress: this.#watchProgress(entry) });
+      const running = callFunction(core.work, name, entry, () => callJob(this.work, context));
+      entry.whenEnded(
+        (loss) => loss && void core.queues.reports.untilReturned(entry.parts, running, this.#stop.signal),
+      );
+      const result = await running;
       return isLost() ? null : { result };
     } catch (error) {
       if (isCausedBy(entry.signal, error)) return entry.isReleased ? { result: undefined } : null;

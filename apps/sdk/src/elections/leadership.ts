@@ -3,6 +3,12 @@ import { toJsonBytes } from '../kv/text-codec.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import type { RequestPort } from '../requests/request-port.js';
 
+/** What the function of an election's `run` gets. */
+export type RunLeadership = Leadership & {
+  /** Call it whenever the work has advanced, or has found nothing to do; see `progressTimeoutMs`. */
+  readonly progress: () => void;
+};
+
 /** This client leads, until `resign()` or the loss of the session. */
 export class Leadership implements AsyncDisposable {
   constructor(

@@ -180,6 +180,14 @@ export class HeldEntry {
     this.parts.lost(this);
   }
 
+  /** Ends the hold of a holder that may hang. As after a forced release, it is told first, and need not wait for the cluster. */
+  giveUp(reason: Error): void {
+    if (this.#state !== 'held' && this.#state !== 'stopped') return;
+    this.#tellOfLoss(reason);
+    this.#released = Promise.resolve();
+    this.parts.giveBack(this).catch(() => undefined);
+  }
+
   #tellOfLoss(error: Error): void {
     this.#state = 'lost';
     this.#cancelLimits();
@@ -207,11 +215,7 @@ export class HeldEntry {
     const { lease } = this.parts;
     if (!lease.isLive && lease.loss !== null) this.lose(lease.loss);
     const reached = this.#limits?.find(({ remainingMs }) => remainingMs === 0);
-    if (reached === undefined) return;
-    // The holder is told before the release is sent. As after a forced release, it need not wait for the cluster.
-    this.#tellOfLoss(reached.errorFor([this.parts.name, ...(this.parts.kind?.otherNames ?? [])]));
-    this.#released = Promise.resolve();
-    this.parts.giveBack(this).catch(() => undefined);
+    if (reached !== undefined) this.giveUp(reached.errorFor([this.parts.name, ...(this.parts.kind?.otherNames ?? [])]));
   }
 
   #whyEnded(): Error {

@@ -5,9 +5,9 @@ import { HELD_BY_JOBS } from './held-by-jobs.js';
 
 const CHECK_MS = 1_000;
 /** A younger hold is far from a problem, and its reports would use up the identity's request rate. */
-const MIN_AGE_MS = 10_000;
+export const MIN_AGE_MS = 10_000;
 /** Well within the minute for which a node remembers a report. */
-const REPEAT_MS = 20_000;
+export const REPEAT_MS = 20_000;
 
 /**
  * Tells the cluster of callers that wait behind this client's own hold of a plain lock. They have no queue entry, so
@@ -35,7 +35,7 @@ export class LocalWaitReports {
   }
 
   #report(holder: HeldEntry | null, intervalMs: number): void {
-    if (holder?.parts.space !== 'locks' || HELD_BY_JOBS.has(holder)) return;
+    if (holder?.parts.space !== 'locks' || (HELD_BY_JOBS.has(holder) && !holder.name.startsWith('once/'))) return;
     const { clock, requests } = this.parts;
     const nowMs = clock.nowMs();
     if (nowMs - (holder.parts.grantedAtMs ?? nowMs) < MIN_AGE_MS) return;

@@ -99,7 +99,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
    */
   async acquire(options?: Options): Promise<Lock<Client>> {
     const maxHoldMs = this.#maxHoldOf(options);
-    const pending = this.#obtain(options);
+    const pending = this.#demand(options);
     const entry = pending instanceof Promise ? await pending : pending;
     return this.#fenced(this.#lockOn(entry, pending, maxHoldMs), entry);
   }
@@ -113,6 +113,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
       const entry = pending instanceof Promise ? await pending : pending;
       return await this.#fenced(this.#lockOn(entry, pending, maxHoldMs), entry);
     } catch (error) {
+      this.#reportRefusal('tried', error);
       if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) return null;
       throw error;
     }
@@ -129,7 +130,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
   ): Promise<Result> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
     const maxHoldMs = this.#maxHoldOf(options);
-    const pending = this.#obtain(options);
+    const pending = this.#demand(options);
     const entry = pending instanceof Promise ? await pending : pending;
     const lock = this.#lockOn(entry, pending, maxHoldMs);
     const { fence } = this.spec;
@@ -205,6 +206,18 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
     const { diagnostics } = this.queues;
     if (diagnostics.hasSubscribers) return diagnostics.observe(request, (traced) => this.#ask(traced, chain));
     return this.#ask(request, chain);
+  }
+
+  /** As `#obtain`, for a caller that fails without the lock. */
+  #demand(options: Options | undefined): HeldEntry | Promise<HeldEntry> {
+    const pending = this.#obtain(options);
+    if (pending instanceof Promise && (options?.waitMs ?? this.spec.defaults?.waitMs) === 0)
+      pending.catch((error: unknown) => this.#reportRefusal('refused', error));
+    return pending;
+  }
+
+  #reportRefusal(event: 'refused' | 'tried', error: unknown): void {
+    this.queues.reports.refused(event, { space: 'locks', name: this.name, kind: this.spec.kind }, error);
   }
 
   #limit<Result>(running: Promise<Result>, maxHoldMs: number, lock: Lock<Client>, work: Work): Promise<Result> {

@@ -53,7 +53,7 @@ describe('a second caller of one client', () => {
 
   it.each([
     ['a release', ['release', 'lockInspect']],
-    ['maxHoldMs', ['release']],
+    ['maxHoldMs', ['holdReport', 'release']],
   ])('that does not wait still waits for the removal of an entry that no caller awaits (%s)', async (end, open) => {
     const world = new QueueWorld();
     const entry = await world.hold();
@@ -63,6 +63,6 @@ describe('a second caller of one client', () => {
     await world.ask({ waitMs: 0 });
     expect(world.requests.open).toEqual(open);
     await world.requests.respond('release');
-    expect(world.requests.open).toEqual(end === 'a release' ? ['lockInspect'] : ['acquire']);
+    expect(world.requests.open).toEqual(end === 'a release' ? ['lockInspect'] : ['holdReport', 'acquire']);
   });
 });

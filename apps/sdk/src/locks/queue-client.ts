@@ -12,6 +12,7 @@ import { LockWaits, type Wait } from './lock-waits.js';
 import type { StartedWork } from '../work/started-work.js';
 import { HeldEntry } from './held-entry.js';
 import { HoldLimit } from './hold-limit.js';
+import { HoldReports } from './hold-reports.js';
 import type { LocalMutexes, MutexGuard } from './local-mutexes.js';
 import { LocalWaitReports } from './local-wait-reports.js';
 import { EntryWatches } from './entry-watches.js';
@@ -56,6 +57,7 @@ export class QueueClient {
   readonly diagnostics: LockDiagnostics;
   readonly work: StartedWork;
   readonly waits: LockWaits;
+  readonly reports: HoldReports;
   /** Calls of `acquire` that have not settled. */
   waitingCount = 0;
   #callerCount = 0;
@@ -69,6 +71,7 @@ export class QueueClient {
     this.work = parts.work;
     registerHolds(this.#held);
     this.waits = new LockWaits(parts.work, parts.sleeps);
+    this.reports = new HoldReports(parts);
     this.#localWaits = new LocalWaitReports(parts);
     this.diagnostics = new LockDiagnostics(parts);
     this.#entryWatches = new EntryWatches({ ...parts, held: () => (this.evictions.isRefused ? this.#held : []) });
@@ -330,6 +333,8 @@ export class QueueClient {
     const { lease } = entry.parts;
     // The lease was lost while the signal's listeners ran. Its requests are all settled, and a new one never would be.
     if (!lease.isLive) return guard.leave();
+    if (hasCode(entry.loss, 'LOCK_NOT_HELD') && entry.loss.details['reason'] === 'maxHoldMs')
+      this.reports.send('failed', entry.parts);
     try {
       await this.parts.requests.call(releaseRequest(entry.parts, lease), { session: lease.id });
     } catch (error) {

@@ -20,6 +20,7 @@ export type Trigger =
       /** Discovery fills in the default, which depends on the method's other decorators. */
       readonly autoStart: boolean | undefined;
       readonly startEarly: boolean;
+      readonly limit: { readonly progressTimeoutMs: number | undefined };
     }
   | CronTrigger
   | {

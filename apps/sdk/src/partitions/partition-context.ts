@@ -17,6 +17,8 @@ export type PartitionContext<Checkpoint = unknown> = {
    * @throws LockNotHeldError, SessionLostError; ClientClosedError after `close()`
    */
   readonly assertHeld: () => void;
+  /** Call it whenever the work has advanced, or has found nothing to do; see `progressTimeoutMs`. */
+  readonly progress: () => void;
 };
 
 /** Works on one partition until its signal aborts. One that returns earlier keeps the partition; one that throws is called again, and after three failures on another member. */

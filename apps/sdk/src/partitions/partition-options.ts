@@ -4,6 +4,7 @@ import type { JobLogger } from '../jobs/job-logger.js';
 import { stringifyExactly } from '../kv/exact-json.js';
 import { kindOf } from '../options/kind-of.js';
 import { CHECKED_LATER, optionCheck, type Rules } from '../options/option-checks.js';
+import { PROGRESS_TIMEOUT } from '../waiting/progress.js';
 
 export const MAX_PARTITIONS = 10_000;
 export const MAX_GROUP_BYTES = 128;
@@ -34,6 +35,8 @@ export type PartitionOptions = {
    * the partition. Default: 10 minutes. A minute is always enough for a call that has saved.
    */
   readonly workingAfterMs?: number | undefined;
+  /** Without a call of `progress()` for this long, the handler's signal aborts, and the partition passes on. Default: no limit. */
+  readonly progressTimeoutMs?: number | undefined;
   /** Receives failures and warnings. Default: standard error. */
   readonly logger?: JobLogger | undefined;
 };
@@ -47,6 +50,7 @@ export type PartitionSettings = {
   readonly max: number | null;
   readonly refreshMs: number;
   readonly workingAfterMs: number | null;
+  readonly progressTimeoutMs?: number | undefined;
 };
 
 export const PARTITION_RULES: Rules<Omit<PartitionOptions, 'logger'>> = {
@@ -57,6 +61,7 @@ export const PARTITION_RULES: Rules<Omit<PartitionOptions, 'logger'>> = {
   max: CHECKED_LATER,
   refreshMs: CHECKED_LATER,
   workingAfterMs: CHECKED_LATER,
+  progressTimeoutMs: PROGRESS_TIMEOUT,
 };
 const checkOptions = optionCheck<PartitionOptions>('partitions', { ...PARTITION_RULES, logger: CHECKED_LATER });
 
@@ -72,7 +77,7 @@ export function checkGroup(group: string): void {
 export function readPartitionOptions(options: PartitionOptions): PartitionSettings {
   checkOptions(options);
   const { count, names, owner, max, settleMs = DEFAULT_SETTLE_MS, refreshMs = DEFAULT_REFRESH_MS } = options;
-  const { workingAfterMs } = options;
+  const { workingAfterMs, progressTimeoutMs } = options;
   if (count !== undefined && names !== undefined) throw invalid('count', 'and names cannot both be given');
   const ownerText = stringifyExactly(owner ?? null, 'owner');
   if (ownerText.length > MAX_OWNER_CHARACTERS)
@@ -84,6 +89,7 @@ export function readPartitionOptions(options: PartitionOptions): PartitionSettin
     settleMs: wholeNumber('settleMs', settleMs, 0, MAX_WAIT_MS),
     max: max === undefined || max === Infinity ? null : wholeNumber('max', max, 1, MAX_PARTITIONS),
     refreshMs: wholeNumber('refreshMs', refreshMs, MIN_REFRESH_MS, MAX_WAIT_MS),
+    progressTimeoutMs,
     workingAfterMs:
       workingAfterMs === undefined
         ? null

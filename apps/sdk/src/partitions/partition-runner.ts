@@ -6,6 +6,7 @@ import type { PartitionRunEvent, PartitionState } from '../diagnostics/events.js
 import { LockNotHeldError } from '../errors/latchkey-error.js';
 import { isCausedBy, logError, maskOf, storedError } from '../jobs/failures.js';
 import { jsonOf } from '../jobs/records.js';
+import { watchProgress } from '../waiting/progress.js';
 import { childController, untilAborted, whenAborted } from '../waiting/races.js';
 import { fromJsonBytes } from '../kv/text-codec.js';
 import type { HeldEntry } from '../locks/held-entry.js';
@@ -51,7 +52,7 @@ export type RunnerScope = GroupScope & {
 };
 
 type Hold = { readonly entry: HeldEntry; readonly signal: AbortSignal };
-type CallHooks = { readonly assertHeld: () => void; readonly onSaved: () => void };
+type CallHooks = Pick<PartitionContext, 'assertHeld' | 'progress'> & { readonly onSaved: () => void };
 
 /** Acquires one partition's lock, and runs the handler under it. */
 export class PartitionRunner {
@@ -67,6 +68,8 @@ export class PartitionRunner {
   /** An operator has taken the lock away during a delay, in order to end it. */
   #skipsDelay = false;
   #isSuspect = false;
+  /** Set when this hold is given up for lack of progress. Resolves when it has been. */
+  #givingUp: Promise<void> | null = null;
   /** Settles when every save so far has. */
   #saved: Promise<unknown> = Promise.resolve();
 
@@ -104,6 +107,7 @@ export class PartitionRunner {
     const name = keys.lockOf(this.name);
     const entry = await core.queues.acquire({ space: 'locks', name, owner: settings.owner, signal: wanted });
     const hold = childController(wanted);
+    this.#givingUp = null;
     entry.whenEnded((loss) => hold.abort(loss));
     try {
       await this.#work({ entry, signal: hold.signal });
@@ -113,6 +117,8 @@ export class PartitionRunner {
       hold.abort();
       await entry.release().catch(() => undefined);
     }
+    // Leaves the coordinator the time to move it.
+    if (this.#givingUp !== null) await core.sleeps.sleep(backoffMsOf(this.streak), wanted);
   }
 
   /** Returns when the hold has ended, or to have the lock acquired again. */
@@ -133,6 +139,7 @@ export class PartitionRunner {
       this.calledAtMs = clock.nowMs();
       this.hasProgressed = false;
       const run = await this.#call(hold, checkpoint);
+      if (this.#givingUp !== null) await this.#givingUp;
       if (!('error' in run)) return;
       if (signal.aborted) return logError(log, `${this.#label} failed while stopping`, run.error, maskOf(core));
       const ranMs = clock.nowMs() - this.calledAtMs;
@@ -172,6 +179,17 @@ export class PartitionRunner {
       return false;
     }
     return true;
+  }
+
+  /** Passes the partition on at once, because a handler that hangs cannot be called again here. */
+  async #giveUp(hold: Hold, error: Error): Promise<void> {
+    const { log, settings } = this.scope;
+    log.warn(`${error.message}, and is passed on`);
+    const failures = Math.max(this.streak.failures + 1, PASS_ON_AFTER_FAILURES);
+    this.streak = { ...this.streak, failures, ranMs: Math.ceil(settings.progressTimeoutMs ?? 0), error: error.message };
+    this.#enter('failing');
+    await untilAborted(this.#passOn(hold, 0), hold.signal);
+    hold.entry.giveUp(error);
   }
 
   async #recover({ entry, signal }: Hold): Promise<void> {
@@ -266,10 +284,24 @@ export class PartitionRunner {
       this.#enter('stopping');
       void this.#reportIfStuck(handling);
     });
+    const timedOut = (reason: Error): void => {
+      call.abort(reason);
+      this.#givingUp = this.#giveUp(hold, reason).then(() => void this.#reportIfStuck(handling));
+    };
+    const progress = watchProgress(clock, core.sleeps, {
+      label: this.#label,
+      limitMs: settings.progressTimeoutMs,
+      signal,
+      timedOut,
+    });
     PARTITION_RUN.start(run);
     const handling = Promise.resolve().then(() => {
       signal.throwIfAborted();
-      const context = (this.context = this.#contextOf({ ...hold, signal }, checkpoint, { assertHeld, onSaved }));
+      const context = (this.context = this.#contextOf({ ...hold, signal }, checkpoint, {
+        assertHeld,
+        onSaved,
+        progress,
+      }));
       return inBackground(() => callFunction(core.work, hold.entry.parts.name, hold.entry, () => handler(context)));
     });
     try {
@@ -291,7 +323,7 @@ export class PartitionRunner {
   #contextOf(
     { entry, signal }: Hold,
     stored: Uint8Array | undefined,
-    { assertHeld, onSaved }: CallHooks,
+    { assertHeld, onSaved, progress }: CallHooks,
   ): PartitionContext {
     const { keys, checkpoints } = this.scope;
     const { name } = this;
@@ -305,7 +337,7 @@ export class PartitionRunner {
     };
     try {
       const checkpoint = stored === undefined ? undefined : fromJsonBytes(stored);
-      return { name, signal, fencingToken: entry.fencingToken, checkpoint, save, assertHeld };
+      return { name, signal, fencingToken: entry.fencingToken, checkpoint, save, assertHeld, progress };
     } catch (cause) {
       throw new Error(`the checkpoint in the key ${key} is not JSON; correct or delete it`, { cause });
     }

@@ -52,6 +52,7 @@ export const PARTITIONS = {
   max: 1,
   refreshMs: 100,
   workingAfterMs: 1_000,
+  progressTimeoutMs: 60_000,
 };
 const RUNS = { catchUp: true, timeoutMs: 1_000, retry: { attempts: 2 }, compactHistory: true };
 export const CRON = { ...RUNS, timeZone: 'UTC', disabled: false };
@@ -160,7 +161,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
   ElectionHandle: subject(
     (client) => client.election(unique()),
     {
-      run: { args: [ANY_JSON, work, {}], options: { waitMs: 1, signal } },
+      run: { args: [ANY_JSON, work, {}], options: { waitMs: 1, signal, progressTimeoutMs: 60_000 } },
       campaign: { args: [ANY_JSON, {}], options: { waitMs: 1, signal } },
       observe: { args: [{}], options: { signal } },
     },

@@ -37,7 +37,7 @@ export const HoldSummary = z.object({
   ttlMs: TIMED_FIELDS.ttlMs,
   acquiredAtMs: z.number(),
   endedAtMs: z.number(),
-  endReason: z.enum(['released', 'forced', 'expired', 'revoked']),
+  endReason: z.enum(['released', 'forced', 'expired', 'revoked', 'maxHoldMs']),
 });
 export const SettingSummary = z.object({
   path,

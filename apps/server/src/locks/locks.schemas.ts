@@ -40,7 +40,7 @@ export const Lock = z.object({
 export const LockHold = QueueEntry.extend({
   acquiredAtMs: z.int().describe('Milliseconds since 1970.'),
   endedAtMs: z.int().nullable(),
-  endReason: z.enum(['released', 'forced', 'expired', 'revoked']).nullable(),
+  endReason: z.enum(['released', 'forced', 'expired', 'revoked', 'maxHoldMs']).nullable(),
 });
 
 export const Grant = z.object({ revision, fencingToken, remainingMs });

@@ -13,7 +13,10 @@ export function* exposeProblems(
   mayRead: (finding: Finding) => boolean,
 ): Steps<Buffer> {
   let counts = headOf('latchkey_problems', 'Problems of this kind, named or not');
-  let names = headOf('latchkey_problem', '1 while this lock, namespace, job or partition group has a problem');
+  let names = headOf(
+    'latchkey_problem',
+    '1 while this lock, election, task, namespace, job or partition group has a problem',
+  );
   for (const kind of PROBLEM_KINDS) {
     const all = findings.filter((each) => each.kind === kind);
     let namedCount = 0;

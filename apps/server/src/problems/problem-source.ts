@@ -83,7 +83,11 @@ export class ProblemSource {
     // A reading that takes too long is replaced by an earlier one.
     if (found === null || found.revision < revision) gaps.push('not all locks and settings could be read in time');
     if (jobs?.isComplete !== true || jobs.revision < revision) gaps.push('not all jobs and partitions could be read');
-    const troubled = jobs?.summaries.filter(({ needsAttention }) => needsAttention) ?? [];
+    const { handOvers } = this.service.problems;
+    const troubled = (jobs?.summaries ?? []).filter(
+      ({ kind, name, needsAttention, lacksOnlyReplica }) =>
+        needsAttention && !(lacksOnlyReplica && handOvers.isRecent(kind, name)),
+    );
     return { findings: [...(found?.findings ?? []), ...troubled.map(findingOf)], gaps, jobs };
   }
 

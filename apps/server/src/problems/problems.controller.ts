@@ -15,7 +15,7 @@ export class ProblemsController {
   @Header('cache-control', 'no-store')
   @ApiRoute({
     id: 'listProblems',
-    summary: 'List the locks, settings, jobs and partition groups that keep an application from working',
+    summary: 'List the locks, elections, settings, jobs and partition groups that keep an application from working',
     response: 'ListProblemsResponse',
   })
   list(@Caller() principal: Principal): Promise<ProblemList> {

@@ -5,7 +5,7 @@ export const ListProblemsResponse = z.object({
   problems: z.array(
     z.object({
       kind: z.enum(PROBLEM_KINDS),
-      name: z.string().describe('The lock, namespace, job or partition group.'),
+      name: z.string().describe('The lock, election, task of runOnce, namespace, job or partition group.'),
       cause: z.string(),
       details: z.array(z.string()).describe('A line for each holder, each reason of instances, or each further fault.'),
       command: z.string().describe('The command that ends the problem, or shows more of it.'),

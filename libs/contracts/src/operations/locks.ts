@@ -15,7 +15,7 @@ export type LockHold = WireQueueEntry & {
   readonly acquiredAtMs: number;
   /** This and `endReason` are null while the lock is still held. */
   readonly endedAtMs: number | null;
-  readonly endReason: 'released' | 'forced' | 'expired' | 'revoked' | null;
+  readonly endReason: 'released' | 'forced' | 'expired' | 'revoked' | 'maxHoldMs' | null;
 };
 
 /** A holder that a caller has waited for. */

@@ -2,6 +2,7 @@ import { CLUSTER_OPERATIONS } from './cluster.js';
 import { CONFIG_OPERATIONS } from './config.js';
 import { SYNC_OPERATIONS } from './config-sync.js';
 import { INSTANCE_OPERATIONS } from './instances.js';
+import { PROBLEM_OPERATIONS } from './problems.js';
 import { KV_OPERATIONS } from './kv.js';
 import { LEASE_OPERATIONS } from './leases.js';
 import { LOCK_OPERATIONS } from './locks.js';
@@ -10,6 +11,7 @@ import { ROLLOUT_OPERATIONS } from './rollouts.js';
 /** Every operation of the client wire. docs/internals/adding-an-operation.md has the steps for adding one. */
 export const OPERATIONS: typeof KV_OPERATIONS &
   typeof INSTANCE_OPERATIONS &
+  typeof PROBLEM_OPERATIONS &
   typeof LEASE_OPERATIONS &
   typeof LOCK_OPERATIONS &
   typeof CONFIG_OPERATIONS &
@@ -18,6 +20,7 @@ export const OPERATIONS: typeof KV_OPERATIONS &
   typeof CLUSTER_OPERATIONS = {
   ...KV_OPERATIONS,
   ...INSTANCE_OPERATIONS,
+  ...PROBLEM_OPERATIONS,
   ...LEASE_OPERATIONS,
   ...LOCK_OPERATIONS,
   ...CONFIG_OPERATIONS,

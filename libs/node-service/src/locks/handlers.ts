@@ -29,8 +29,8 @@ export const LOCK_HANDLERS = {
   },
   lockInspect: {
     needs: ({ space, name }) => [queueNeed('read', space, bytesOfText(name))],
-    *read({ locks, leases, waits }, { space, name, blockersOf, consistency }) {
-      if (space === 'locks' && blockersOf !== undefined) waits?.waitsBehind(bytesOfText(name), leaseId(blockersOf));
+    *read({ locks, leases, reports }, { space, name, blockersOf, consistency }) {
+      if (space === 'locks' && blockersOf !== undefined) reports?.waitsBehind(bytesOfText(name), leaseId(blockersOf));
       const lock = yield* locks.inspect(space, name, blockersOf === undefined ? null : leaseId(blockersOf));
       return consistency === 'serializable' ? lock : withTimeLeft(leases, lock, lock.holders);
     },

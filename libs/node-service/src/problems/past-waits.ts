@@ -1,24 +1,21 @@
-import type { NodeId } from '@latchkey/raft';
-import type { Clock } from '@latchkey/replica';
-import type { ApplyResult, KeyRecord, LeaseId, StateReader } from '@latchkey/state-machine';
-import type { PeerVersions } from '../upgrade/peer-versions.js';
+import type { ApplyResult, KeyRecord, StateReader } from '@latchkey/state-machine';
 
 const LOCKS = 'locks/';
 
 /** What a lock's queue no longer shows, in ms since 1970. */
 export type Past = {
-  /** When a caller last gave up, or was last known to wait inside the holder's own client. */
+  /** When a caller last gave up or failed, or was last known to wait inside the holder's own client. */
   waitedAtMs: number;
+  /** When a caller that does not wait was last refused. It may have nothing to do while another one works. */
+  triedAtMs: number;
   /** The latest grant to a holder that has left before an earlier one. */
   grantedAtMs: number;
 };
 
-type Parts = {
-  readonly reader: StateReader;
-  readonly clock: Clock;
-  readonly peers: Pick<PeerVersions, 'notify' | 'onNotice'>;
-  readonly connectedPeers: () => readonly NodeId[];
-};
+const nameOf = (key: string): string => key.slice(LOCKS.length, key.lastIndexOf('/'));
+
+export const isReader = (reader: StateReader, { key }: KeyRecord): boolean =>
+  reader.queueKeyDetails(key)?.terms.mode === 'shared';
 
 /**
  * Remembers the callers that a lock has kept waiting, for as long as its queue is not empty. A caller that gives up
@@ -27,11 +24,7 @@ type Parts = {
 export class PastWaits {
   private readonly byName = new Map<string, Past>();
 
-  constructor(private readonly parts: Parts) {
-    parts.peers.onNotice(({ notice: { waitedFor } }) => {
-      if (typeof waitedFor === 'string') this.noteWait(waitedFor);
-    });
-  }
+  constructor(private readonly reader: StateReader) {}
 
   of(name: string): Readonly<Past> | undefined {
     return this.byName.get(name);
@@ -43,41 +36,45 @@ export class PastWaits {
         if (event.type === 'delete' && event.key.startsWith(LOCKS)) this.left(event.previous, proposedAtMs);
   }
 
+  refused({ outcomes }: ApplyResult, proposedAtMs: number): void {
+    for (const outcome of outcomes) {
+      if (outcome.type !== 'held' || !outcome.holder.record.key.startsWith(LOCKS)) continue;
+      const { key, createRevision } = outcome.holder.record;
+      this.turnedAway(nameOf(key), 'triedAtMs', proposedAtMs, createRevision);
+    }
+  }
+
   replaced(): void {
     this.byName.clear();
   }
 
-  /** A caller waits inside its client, behind the lease's plain queue entry. The log does not show it, so the peers are told. */
-  waitsBehind(name: string, lease: LeaseId): void {
-    const { reader, peers, connectedPeers } = this.parts;
-    if (reader.queueEntry('locks', name, lease)?.holding !== true) return;
-    this.noteWait(name);
-    for (const peer of connectedPeers()) peers.notify(peer, { waitedFor: name });
-  }
-
-  private noteWait(name: string): void {
-    const { reader, clock } = this.parts;
-    if (reader.queueLength('locks', name) > 0) this.pastOf(name).waitedAtMs = clock.wallTimeMs();
+  /** @param token of the first holder, if it is known */
+  turnedAway(name: string, field: 'waitedAtMs' | 'triedAtMs', atMs: number, token?: number): void {
+    const first = this.reader.queue('locks', name, 1)[0]?.record.createRevision;
+    if (first !== undefined && first === (token ?? first)) this.pastOf(name)[field] = atMs;
   }
 
   private left({ key, createRevision: token, leaseId }: KeyRecord, atMs: number): void {
     if (leaseId === null) return;
-    const { reader } = this.parts;
-    const name = key.slice(LOCKS.length, key.lastIndexOf('/'));
+    const { reader } = this;
+    const name = nameOf(key);
     if (reader.queueLength('locks', name) === 0) return void this.byName.delete(name);
     const past = this.pastOf(name);
     const [front] = reader.queue('locks', name, 1);
     // An ordinary hand-over needs no search of the history.
     const wasFirst = front !== undefined && front.record.createRevision > token;
     const hold = wasFirst ? undefined : reader.lockHistory.holds(name).find((each) => each.fencingToken === token);
-    // A release ends the problem: a caller that has given up might get the lock now.
-    past.waitedAtMs = wasFirst || hold !== undefined ? -Infinity : atMs;
+    if (!wasFirst && hold === undefined) past.waitedAtMs = atMs;
+    // A caller that has given up might get the lock now, unless it is a writer and the oldest reader is still there.
+    else if (wasFirst || front === undefined || !isReader(reader, front.record))
+      past.waitedAtMs = past.triedAtMs = -Infinity;
     if (hold !== undefined) past.grantedAtMs = Math.max(past.grantedAtMs, hold.fromMs);
   }
 
   private pastOf(name: string): Past {
     let past = this.byName.get(name);
-    if (past === undefined) this.byName.set(name, (past = { waitedAtMs: -Infinity, grantedAtMs: -Infinity }));
+    if (past === undefined)
+      this.byName.set(name, (past = { waitedAtMs: -Infinity, triedAtMs: -Infinity, grantedAtMs: -Infinity }));
     return past;
   }
 }

@@ -5,9 +5,13 @@ import type { ClusterNode } from '../cluster/cluster-node.js';
 import { queueNames } from '../kv/pages.js';
 import type { LockView } from '../locks/lock-view.js';
 import { bytesOfText } from '../wire/key-text.js';
+import { ClientReports } from './client-reports.js';
+import { failedStarts } from './failed-starts.js';
 import type { Finding } from './finding.js';
+import { HandOvers } from './hand-overs.js';
+import { idleElections } from './idle-elections.js';
 import { PastWaits } from './past-waits.js';
-import { stuckLock, type LockParts } from './stuck-locks.js';
+import { overrunLock, stuckLock, type LockParts } from './stuck-locks.js';
 import { casesOf, isRejecting, settingFinding, type SettingParts } from './unused-settings.js';
 
 const SAMPLE_MS = 5_000;
@@ -24,9 +28,10 @@ export type Findings = {
   readonly revision: number;
 };
 
-/** Finds the problems of locks and settings in this node's applied state. It writes nothing, and asks no other node. */
+/** Finds the problems of locks, elections and settings in this node's applied state. It writes nothing, and asks no other node. */
 export class ProblemFinder {
-  readonly waits: PastWaits;
+  readonly reports: ClientReports;
+  readonly handOvers: HandOvers;
   private readonly parts: LockParts & SettingParts;
   private timer: Timer | null = null;
   private servedAtMs = -Infinity;
@@ -41,12 +46,19 @@ export class ProblemFinder {
     const { reader } = node.state;
     const connectedPeers = (): ReturnType<ClusterNode['replica']['status']>['connectedPeers'] =>
       node.replica.status().connectedPeers;
-    const waits = (this.waits = new PastWaits({ reader, clock, peers: node.peers, connectedPeers }));
+    const waits = new PastWaits(reader);
+    const reports = (this.reports = new ClientReports({ reader, clock, waits, peers: node.peers, connectedPeers }));
+    this.handOvers = new HandOvers(clock);
+    locks.hasOverrun = (name, token) => reports.overruns.get(name)?.tokens.includes(token) ?? false;
     const sessionStartsMs = new Map<LeaseId, number>();
-    this.parts = { reader, clock, locks, waits, sessionStartsMs, longHolds: longHolds.map(bytesOfText) };
-    node.state.onApplyInParts((result, proposedAtMs) => waits.applied(result, proposedAtMs));
-    node.state.onApply(({ leaseChanges }, proposedAtMs) => {
-      for (const { type, leaseId } of leaseChanges) {
+    this.parts = { reader, clock, locks, waits, reports, sessionStartsMs, longHolds: longHolds.map(bytesOfText) };
+    node.state.onApplyInParts((result, proposedAtMs) => {
+      waits.applied(result, proposedAtMs);
+      this.handOvers.applied(result, proposedAtMs);
+    });
+    node.state.onApply((result, proposedAtMs) => {
+      waits.refused(result, proposedAtMs);
+      for (const { type, leaseId } of result.leaseChanges) {
         if (type === 'granted') sessionStartsMs.set(leaseId, proposedAtMs);
         else if (type === 'ended') sessionStartsMs.delete(leaseId);
       }
@@ -69,7 +81,7 @@ export class ProblemFinder {
 
   /** Whether the list has this lock. @param name as a byte string */
   hasLock(name: string): boolean {
-    return stuckLock(this.parts, name) !== null && this.isSettled();
+    return (stuckLock(this.parts, name) !== null && this.isSettled()) || overrunLock(this.parts, name) !== null;
   }
 
   *find(): Steps<Findings> {
@@ -86,8 +98,15 @@ export class ProblemFinder {
       isUnsure ||= finding !== null && !isSettled;
       yield finding === null ? 1 : undefined;
     }
-    for (const prefix of reader.readers.prefixes()) {
-      const all = yield* casesOf(parts, prefix);
+    for (const name of parts.reports.overruns.keys()) {
+      const finding = overrunLock(parts, name);
+      if (finding !== null && !(isSettled && stuckLock(parts, name) !== null)) findings.push(finding);
+      yield finding === null ? 1 : undefined;
+    }
+    for (const finding of yield* idleElections(parts)) findings.push(finding);
+    const starts = yield* failedStarts(parts);
+    for (const prefix of new Set([...reader.readers.prefixes(), ...starts.map(({ writes }) => writes.prefix)])) {
+      const all = [...(yield* casesOf(parts, prefix)), ...starts.filter(({ writes }) => writes.prefix === prefix)];
       const cases = isSettled ? all : all.filter((each) => isRejecting(each.reader));
       if (cases.length > 0) findings.push(settingFinding(parts, prefix, cases));
       else isUnsure ||= all.length > 0;

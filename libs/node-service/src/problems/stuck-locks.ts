@@ -1,60 +1,139 @@
 import { isLockOfJob, PROBLEM_AFTER_MS, STALLED_LABEL } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { queueNeed, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
+import { instanceOf } from '../instances/wire-instance.js';
 import type { LockView } from '../locks/lock-view.js';
 import { textOfBytes } from '../wire/key-text.js';
-import { commandLine, durationText, firstOf, instanceText, type Finding } from './finding.js';
-import type { PastWaits } from './past-waits.js';
+import type { ClientReports } from './client-reports.js';
+import {
+  commandLine,
+  durationText,
+  FAILURES_IN_A_ROW,
+  firstOf,
+  instanceText,
+  REMEMBERED_MS,
+  type Finding,
+} from './finding.js';
+import { isReader, type PastWaits } from './past-waits.js';
 
 const MAX_OWNER_CHARACTERS = 200;
+const ONCE = 'once/';
+/** A hold is out of the ordinary if it lasts this many times as long as each of at least three earlier ones. */
+const UNUSUAL_FACTOR = 10;
+const MIN_USUAL_HOLDS = 3;
+const MAX_EVICTIONS = 20;
 
 export type LockParts = {
   readonly reader: StateReader;
   readonly clock: Clock;
   readonly locks: LockView;
   readonly waits: PastWaits;
+  readonly reports: ClientReports;
   /** Prefixes of names, as byte strings. */
   readonly longHolds: readonly string[];
 };
 
+/** Jobs and groups have entries of their own. */
+const isExempt = ({ longHolds }: LockParts, name: string): boolean =>
+  (isLockOfJob(name) && !name.startsWith(ONCE)) || longHolds.some((each) => name.startsWith(each));
+
+function findingOf(name: string, describe: Finding['describe']): Finding {
+  const isOnce = name.startsWith(ONCE);
+  const needs = [queueNeed('read', 'locks', name)];
+  return {
+    kind: isOnce ? 'once' : 'lock',
+    name: textOfBytes(isOnce ? name.slice(ONCE.length) : name),
+    needs,
+    describe,
+  };
+}
+
 /**
- * The lock's problem, if it has granted nothing for a minute, and a caller waits or has given up within the last one.
+ * The lock's problem, if a hold has kept callers out for a minute, and one waits or has lately failed.
  * Null at once for a lock that no other caller wants. @param name as a byte string
  */
 export function stuckLock(parts: LockParts, name: string): Finding | null {
-  const { reader, clock, locks, waits, longHolds } = parts;
-  const nowMs = clock.wallTimeMs();
-  const { waitedAtMs = -Infinity, grantedAtMs = -Infinity } = waits.of(name) ?? {};
-  const hasWaited = nowMs - waitedAtMs < PROBLEM_AFTER_MS;
+  const { reader, clock, locks, waits } = parts;
   const length = reader.queueLength('locks', name);
-  if (length < (hasWaited ? 1 : 2) || isLockOfJob(name) || longHolds.some((each) => name.startsWith(each))) return null;
+  if (length < (waits.of(name) === undefined ? 2 : 1) || isExempt(parts, name)) return null;
+  const nowMs = clock.wallTimeMs();
   const holders = holdersOf(reader, name);
-  const last = holders.at(-1);
+  const isOld = (entry: QueueEntryInfo): boolean => nowMs - locks.grantedAtMs(name, entry) >= PROBLEM_AFTER_MS;
+  const [first] = holders;
   // Without a holder, a `lockAll` at the front waits for another lock, and that one has the problem, if any has.
-  if (last === undefined || (holders.length === length && !hasWaited)) return null;
-  if (reader.queueKeyDetails(last.record.key)?.terms.ttlMs !== undefined) return null;
-  // Grants follow the order of the queue. The history has those from before this node started.
-  const idleSinceMs = Math.max(grantedAtMs, locks.grantedAtMs(name, last));
-  if (nowMs - idleSinceMs < PROBLEM_AFTER_MS) return null;
-  const idleMs = nowMs - Math.max(idleSinceMs, ...reader.lockHistory.holds(name).map(({ fromMs }) => fromMs));
-  if (idleMs < PROBLEM_AFTER_MS) return null;
+  if (first === undefined || !isOld(first) || reader.queueKeyDetails(first.record.key)?.terms.ttlMs !== undefined)
+    return null;
+  // One reader keeps all writers out, however many others come and go.
+  const isShared = isReader(reader, first.record);
+  const sinceMs = isShared ? locks.grantedAtMs(name, first) : lastGrantMs(parts, name, holders.at(-1) ?? first);
+  if (nowMs - sinceMs < PROBLEM_AFTER_MS) return null;
   const waiterCount = length - holders.length;
   const waiting =
     waiterCount === 0
-      ? `a caller waited for it ${durationText(nowMs - waitedAtMs)} ago`
+      ? failureText(parts, name, sinceMs)
       : `${waiterCount} ${waiterCount === 1 ? 'caller waits' : 'callers wait'}`;
-  const text = textOfBytes(name);
-  return {
-    kind: 'lock',
-    name: text,
-    needs: [queueNeed('read', 'locks', name)],
-    describe: () => ({
-      cause: `it has granted nothing for ${durationText(idleMs)}, and ${waiting}`,
-      details: firstOf(holders, (holder) => holderText(locks, name, holder)),
-      // The token keeps a command that is pasted late from evicting a healthy successor.
-      command: commandLine('unlock', text, `--fencing-token ${holders[0]?.record.createRevision}`),
-    }),
-  };
+  if (waiting === null) return null;
+  const isOnce = name.startsWith(ONCE);
+  const state = isOnce ? 'it has been running' : isShared ? 'a reader has kept writers out' : 'it has granted nothing';
+  // The token keeps a command that is pasted late from evicting a healthy successor.
+  const unlock = ({ record }: QueueEntryInfo): string =>
+    commandLine('unlock', textOfBytes(name), `--fencing-token ${record.createRevision}`);
+  return findingOf(name, () => ({
+    cause: `${state} for ${durationText(nowMs - sinceMs)}, and ${waiting}`,
+    details: [
+      ...firstOf(holders, (holder) => holderText(locks, name, holder)),
+      ...(isOnce ? ['if it hangs, stop that process; after the command, the next caller runs the function again'] : []),
+    ],
+    command: (isShared ? holders.filter(isOld).slice(0, MAX_EVICTIONS) : [first]).map(unlock).join('; '),
+  }));
+}
+
+/** Grants follow the order of the queue. The history has those from before this node started. */
+function lastGrantMs({ reader, locks, waits }: LockParts, name: string, last: QueueEntryInfo): number {
+  const finished = reader.lockHistory.holds(name).map(({ fromMs }) => fromMs);
+  return Math.max(waits.of(name)?.grantedAtMs ?? -Infinity, locks.grantedAtMs(name, last), ...finished);
+}
+
+/** Null unless a caller has lately failed on the hold that began at `sinceMs`. */
+function failureText({ reader, clock, waits }: LockParts, name: string, sinceMs: number): string | null {
+  const nowMs = clock.wallTimeMs();
+  const { waitedAtMs = -Infinity, triedAtMs = -Infinity } = waits.of(name) ?? {};
+  // A caller that fails on an old hold may be a rare one, and will fail again.
+  const counts = (atMs: number): boolean =>
+    nowMs - atMs < (atMs - sinceMs < PROBLEM_AFTER_MS ? PROBLEM_AFTER_MS : REMEMBERED_MS);
+  if (counts(waitedAtMs)) return `a caller failed to get it ${durationText(nowMs - waitedAtMs)} ago`;
+  if (!counts(triedAtMs)) return null;
+  const usual = reader.lockHistory.holds(name).filter(({ reason }) => reason === 'released');
+  const longestMs = Math.max(...usual.map(({ fromMs, untilMs }) => untilMs - fromMs));
+  if (usual.length < MIN_USUAL_HOLDS || nowMs - sinceMs < UNUSUAL_FACTOR * longestMs) return null;
+  return `a caller was refused ${durationText(nowMs - triedAtMs)} ago; earlier holds took less than ${durationText(longestMs + 1_000)}`;
+}
+
+/** The lock's problem, if its last holders have all reached `maxHoldMs`. @param name as a byte string */
+export function overrunLock(parts: LockParts, name: string): Finding | null {
+  const { reader, clock, reports } = parts;
+  const overruns = reports.overruns.get(name);
+  if (overruns === undefined || clock.wallTimeMs() - overruns.atMs >= REMEMBERED_MS || isExempt(parts, name))
+    return null;
+  const holds = reader.lockHistory.holds(name);
+  const inTime = holds.findLastIndex(
+    ({ fencingToken, reason }) => reason === 'released' && !overruns.tokens.includes(fencingToken),
+  );
+  const failed = holds
+    .slice(inTime + 1)
+    .filter(({ reason }) => reason === 'released')
+    .reverse();
+  if (failed.length < FAILURES_IN_A_ROW) return null;
+  return findingOf(name, () => ({
+    cause: `its last ${failed.length} holders have all reached maxHoldMs; their work hangs, or needs a higher limit`,
+    details: failed
+      .slice(0, FAILURES_IN_A_ROW)
+      .map(
+        ({ entryId: { leaseId }, fromMs, untilMs, fencingToken }) =>
+          `held for ${durationText(untilMs - fromMs)} by ${instanceText(instanceOf(reader, leaseId), leaseId)} (token ${fencingToken})`,
+      ),
+    command: commandLine('locks', textOfBytes(name), '--history'),
+  }));
 }
 
 /** The holders are at the front, and the waiters behind them may be many. */

@@ -15,15 +15,18 @@ import { keysOfView, lastWriteTo } from '../rollouts/reader-status.js';
 import { shownReason } from '../rollouts/shown-reason.js';
 import { namespaceOfPrefix } from '../rollouts/wire-rollout.js';
 import { textOfBytes } from '../wire/key-text.js';
+import type { ClientReports } from './client-reports.js';
 import { commandLine, durationText, firstOf, instanceText, type Finding } from './finding.js';
 
 /** These releases do not withhold a message that may quote a secret. */
 const QUOTING_SDK = /^0\.[1-3]\./;
+const HOOK_FAILURE = /^apply /;
 const WITHHELD = '(an SDK before 0.4 may quote secrets, so only "latchkey config status" shows its reason)';
 
 export type SettingParts = {
   readonly reader: StateReader;
   readonly clock: Clock;
+  readonly reports: ClientReports;
   /** When each session began, if this node has applied that. */
   readonly sessionStartsMs: ReadonlyMap<LeaseId, number>;
 };
@@ -37,9 +40,24 @@ type Writes = {
   lastRevision: number;
 };
 type ChangedKeys = ReadonlyMap<string, ReadonlySet<Key>>;
-type Case = { readonly reader: Reader; readonly writes: Writes };
+/** With `isStart`, the instance is gone, and `writes` has only the write that is suspected. */
+export type Case = { readonly reader: Reader; readonly writes: Writes; readonly isStart?: true };
 
 export const isRejecting = ({ revision, rejectedRevision }: Reader): boolean => rejectedRevision > revision;
+
+export const serviceOf = (state: StateReader, lease: LeaseId): string | undefined =>
+  state.instances.lastKnown(lease)?.name;
+
+/** The sessions that read the same settings as this reader, and reject none of them. */
+export function acceptorsOf(state: StateReader, { prefixes, path }: Reader): readonly LeaseId[] {
+  const readers = [...state.readers.inNamespace(prefixes[0] ?? '')].filter(
+    (each) => each.path === path && each.prefixes.join() === prefixes.join(),
+  );
+  const rejecting = new Set(readers.filter(isRejecting).map(({ leaseId }) => leaseId));
+  return [
+    ...new Set(readers.flatMap(({ revision, leaseId }) => (revision === 0 || rejecting.has(leaseId) ? [] : leaseId))),
+  ];
+}
 
 /** The readers of a namespace that reject its stored settings, or have been behind them for a minute. */
 export function* casesOf(parts: SettingParts, prefix: string): Steps<readonly Case[]> {
@@ -127,16 +145,33 @@ export function settingFinding(
       const cause = `${instances} ${has} not applied a change of ${durationText(clock.wallTimeMs() - sinceMs)} ago`;
       return { cause, details, command: commandLine('config status', name) };
     }
-    const { reader, writes } = rejecting.reduce((best, each) =>
-      each.reader.revision > best.reader.revision ? each : best,
+    const { reader, writes, isStart } = rejecting.reduce((best, each) =>
+      each.reader.revision > best.reader.revision || (best.reader.revision === 0 && each.isStart) ? each : best,
     );
-    const cause = `${instances} reject${s} the stored settings, so new ones may fail to start`;
-    if (reader.revision === 0 || writes.keys.size === 0)
-      return { cause, details, command: commandLine('config status', name) };
+    const behind = new Set(cases.map((each) => each.reader.leaseId));
+    const acceptors = acceptorsOf(state, reader).filter((lease) => !behind.has(lease));
+    const others =
+      acceptors.length === 0 ? '' : `, but ${acceptors.length} accept${acceptors.length === 1 ? 's' : ''} them`;
+    const cause = rejecting.every((each) => each.isStart)
+      ? `${instances} ${has} failed to start with the stored settings${others}`
+      : `${instances} reject${s} the stored settings${others || ', so new ones may fail to start'}`;
+    const command = commandLine('config status', name);
+    // Another service may accept what this one's validator cannot, but a hook fails for reasons of its own.
+    const isPeer = (lease: LeaseId): boolean => serviceOf(state, lease) === serviceOf(state, reader.leaseId);
+    if (acceptors.some((lease) => isPeer(lease) || HOOK_FAILURE.test(reader.reason)))
+      return {
+        cause,
+        command,
+        details: [...details, 'the settings work elsewhere, so repair or restart these instances'],
+      };
+    if ((reader.revision === 0 && !isStart) || writes.keys.size === 0) return { cause, details, command };
     const keys = firstOf([...writes.keys], (key) => textOfBytes(key.slice(prefix.length))).join(', ');
+    const change = isStart
+      ? `changed at revision ${writes.lastRevision}`
+      : `changed since revision ${reader.revision}, which was accepted`;
     return {
       cause,
-      details: [...details, `changed since revision ${reader.revision}, which was accepted: ${keys}`],
+      details: [...details, `${change}: ${keys}`],
       // Of several changes, some may be harmless, so a person must choose.
       command:
         writes.firstRevision === writes.lastRevision

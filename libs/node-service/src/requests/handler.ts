@@ -9,7 +9,7 @@ import type { SettingsWrite } from '../config/planner/review.js';
 import type { Questions } from '../config/write-check/questions.js';
 import type { PastValues } from '../history/past-values.js';
 import type { LockView } from '../locks/lock-view.js';
-import type { PastWaits } from '../problems/past-waits.js';
+import type { ClientReports } from '../problems/client-reports.js';
 import type { ReturningReaders } from '../rollouts/returning-readers.js';
 import type { RollCall } from '../rollouts/roll-call.js';
 import type { Standbys } from '../standby/standbys.js';
@@ -21,7 +21,7 @@ export type HandlerParts = {
   readonly reader: StateReader;
   readonly past: PastValues;
   readonly locks: LockView;
-  readonly waits?: PastWaits;
+  readonly reports?: ClientReports;
   readonly leases: LeaseClient;
   readonly rollCall: RollCall;
   readonly questions: Questions;

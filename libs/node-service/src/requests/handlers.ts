@@ -3,6 +3,7 @@ import type { Command, LeaseId, Need, Outcome } from '@latchkey/state-machine';
 import { CLUSTER_HANDLERS } from '../cluster/handlers.js';
 import { CONFIG_HANDLERS } from '../config/handlers.js';
 import { INSTANCE_HANDLERS } from '../instances/handlers.js';
+import { PROBLEM_HANDLERS } from '../problems/handlers.js';
 import { KV_HANDLERS } from '../kv/handlers.js';
 import { LEASE_HANDLERS } from '../leases/handlers.js';
 import { LOCK_HANDLERS } from '../locks/handlers.js';
@@ -14,6 +15,7 @@ import { ROLLOUT_HANDLERS } from '../rollouts/handlers.js';
 const HANDLERS = {
   ...KV_HANDLERS,
   ...INSTANCE_HANDLERS,
+  ...PROBLEM_HANDLERS,
   ...LEASE_HANDLERS,
   ...LOCK_HANDLERS,
   ...CONFIG_HANDLERS,

@@ -18,6 +18,7 @@ export function lockRules({ name, lease, fencingToken }: Scene): readonly Rule[]
       rule(
         [`lock ${kind}`],
         binary({ op: 'acquire', space, name: `${name}/below`, lease, waitMs: 0 }),
+        binary({ op: 'holdReport', event: 'tried', space, names: [name], fencingToken: 1 }),
         http(`POST /v1/${space}/{${name}}/${take}`, { lease }),
         event(`${kind}:${take}`, { name, lease }),
       ),

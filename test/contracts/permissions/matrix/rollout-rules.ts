@@ -15,13 +15,16 @@ export function rolloutRules({ name: namespace, lease: own, foreignLease, revisi
   ];
   const report = (lease: string, ...namespaces: string[]): Call =>
     binary({ op: 'configReport', lease, reader: 0, namespaces, path: '', revision });
+  const failedStart = (lease: string): Call =>
+    binary({ op: 'configStartFailed', lease, namespaces: [namespace], path: '', rejectedRevision: 1, reason: 'no' });
   return [
     rule([], ...ofInstance(own), binary({ op: 'rolloutList' }), http('GET /v1/rollouts')),
-    rule(['admin'], ...ofInstance(foreignLease), report(foreignLease, namespace)),
+    rule(['admin'], ...ofInstance(foreignLease), report(foreignLease, namespace), failedStart(foreignLease)),
     rule(['read config *'], report(own, 'other', namespace)),
     rule(
       ['read config'],
       report(own, namespace),
+      failedStart(own),
       binary({ op: 'configStatus', namespace }),
       binary({ op: 'rolloutStatus', namespace }),
       http(`GET ${base}/-/status`),

@@ -94,6 +94,27 @@ export const ROLLOUT_CASES: readonly LimitCase[] = [
     },
   },
   {
+    name: 'problem-reports',
+    drives: ['holdReport', 'configStartFailed'],
+    unit: 'reports of each kind',
+    sizes: { tenfold: 1_000, limit: 10_000 },
+    prepare: async ({ caller }, size) => {
+      const wire = await caller.wire();
+      await grant(wire, 1);
+      const failure = { lease: leaseIdOf(0), namespaces: [APP], rejectedRevision: 1, reason: 'no' };
+      return async () => {
+        await wire.askMany(size, (index) => ({ op: 'configStartFailed', path: `p${index}`, ...failure }));
+        await wire.askMany(size, (index) => ({
+          op: 'holdReport',
+          event: 'failed',
+          space: 'locks',
+          names: [`l${index}`],
+          fencingToken: 1,
+        }));
+      };
+    },
+  },
+  {
     name: 'reader-status',
     drives: ['configStatus'],
     unit: 'readers of different settings',

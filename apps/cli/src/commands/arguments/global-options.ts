@@ -29,10 +29,29 @@ export function addGlobalOptions(program: Command): void {
     )
     .option('--timeout <duration>', 'request timeout, including failover', DEFAULT_TIMEOUT)
     .option('--json', 'print machine-readable JSON', false)
+    .option('--encoded', 'as the first argument: the others are percent-encoded, as in a URL')
     .option('--token-file <file>', 'file with the token (env: LATCHKEY_TOKEN_FILE, or the token in LATCHKEY_TOKEN)')
     .option('--ca <file>', 'CA certificate of the nodes (env: LATCHKEY_CA)')
     .option('--cert <file>', 'client certificate (env: LATCHKEY_CERT)')
-    .option('--key <file>', 'private key of the client certificate (env: LATCHKEY_KEY)');
+    .option('--key <file>', 'private key of the client certificate (env: LATCHKEY_KEY)')
+    .on('option:encoded', () => program.error('--encoded must be the first argument'));
+}
+
+/** No quoting of a control character works in all shells. @throws CliError (usage) */
+export function decodedArguments(words: readonly string[]): readonly string[] {
+  try {
+    return words[0] === '--encoded' ? words.slice(1).map(decodeURIComponent) : words;
+  } catch {
+    throw usageError('with --encoded, each "%" must begin a character in UTF-8; write "%" itself as %25');
+  }
+}
+
+/** The flags of this call that choose the cluster and the identity, for a command that is printed. */
+export function connectionFlags(command: Command): readonly string[] {
+  const names = { endpoints: 'endpoints', tokenFile: 'token-file', ca: 'ca', cert: 'cert', key: 'key' };
+  return Object.entries(names)
+    .filter(([name]) => command.getOptionValueSourceWithGlobals(name) === 'cli')
+    .flatMap(([name, flag]) => [`--${flag}`, String(command.optsWithGlobals()[name])]);
 }
 
 type GlobalFlags = { readonly endpoints: string; readonly json: boolean; readonly timeout: string };

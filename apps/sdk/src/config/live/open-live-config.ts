@@ -41,14 +41,17 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
   const [fallback] = saved === null ? [] : await Promise.allSettled([hooks.validate(saved)]);
   const feed = fallback?.status === 'fulfilled' ? source.feed() : source.firstFeed();
   const start = { source, hooks, file, feed, isClusterUp: false };
+  let rejectedRevision = 0;
   try {
     const state = await (fallback?.status === 'fulfilled' ? readInTime(parts, feed) : feed.next());
     if (state === null) throw new UnavailableError(`the cluster gave no value in time (${parts.whyUnanswered()})`);
     start.isClusterUp = true;
     if (saved !== null && fallback?.status === 'fulfilled')
       checkNotLost({ ...saved, historyEpoch: FILE_EPOCH }, state, history);
+    rejectedRevision = state.revision;
     const value = await hooks.validate(state);
     await hooks.apply(value);
+    rejectedRevision = 0;
     await file?.save(state, contact.nowMs() - startedAtMs, history.id);
     return { ...start, first: { ...state, value }, isFromFile: false, provenAtMs: startedAtMs };
   } catch (error) {
@@ -60,7 +63,18 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
         'LATCHKEY_LAST_KNOWN_GOOD',
         `the last-known-good file lacks the secrets ${saved.missingSecrets.join(', ')}; set lastKnownGoodSecrets to keep them`,
       );
-    if (saved === null || fallback?.status !== 'fulfilled') throw error;
+    if (saved === null || fallback?.status !== 'fulfilled') {
+      // The process will probably end with this error.
+      if (rejectedRevision > 0 && (options.report !== false || parts.readers.isLoader))
+        await parts.readers.startFailed({
+          namespaces,
+          path,
+          layered: source.isMerged,
+          rejectedRevision,
+          reason: hooks.reasonOf(error),
+        });
+      throw error;
+    }
     await hooks.apply(fallback.value);
     const { revision, settings, ageMs, savedHistoryId = null } = saved;
     warnOnce(

@@ -1,4 +1,4 @@
-import type { WatchFrame } from '@latchkey/contracts';
+import type { RequestOf, WatchFrame } from '@latchkey/contracts';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeptLease } from '../../session/kept-lease.js';
@@ -36,6 +36,8 @@ type Session = {
 export class ReaderRegistry {
   /** The client has revealed a secret, which the message of any validator or hook may quote. */
   hasSeenSecrets = false;
+  /** The client reads a service's settings once, so a failure is reported even with `report: false`. */
+  isLoader = false;
   readonly secrets: RevealedSecrets = new RevealedSecrets();
   readonly #entries = new Map<number, Entry>();
   /** The number of the last reader. Numbers are never reused, so that no assignment can name a later reader. */
@@ -77,6 +79,14 @@ export class ReaderRegistry {
       update();
     };
     return { attempted, update, end };
+  }
+
+  /** Resolves when a cluster that responds knows that the stored settings keep this instance from starting. */
+  async startFailed(failure: Omit<RequestOf<'configStartFailed'>, 'lease'>): Promise<void> {
+    const { requests, sleeps } = this.parts;
+    const lease = this.#session?.lease.id;
+    if (lease !== undefined)
+      await sleeps.outlasts(requests.call({ op: 'configStartFailed', lease, ...failure }), REGISTRATION_WAIT_MS);
   }
 
   /** Takes this instance out of `status`, checks and roll-outs. Its objects go on following the stored settings. */

@@ -101,7 +101,7 @@ export class LatchkeyExplorer {
     this.waiting.delete(declaration);
     inBackground(() => {
       if (trigger.decorator === 'LeaderOnly' && trigger.autoStart)
-        this.runtime.campaign(trigger.name).onElected(label, call);
+        this.runtime.campaign(trigger.name).onElected(label, call, trigger.limit);
       if (this.running.has(task)) return;
       this.running.add(task);
       this.runtime.work

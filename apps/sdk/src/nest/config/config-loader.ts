@@ -1,4 +1,5 @@
 import timers from 'node:timers';
+import { CORES } from '../../client-internals.js';
 import { keepWithheldInCopies } from '../../config/secrets/withheld.js';
 import type { ConnectOptions } from '../../connect-options.js';
 import { rethrowWithMissingGrants } from '../../jobs/access.js';
@@ -37,6 +38,8 @@ export function latchkeyConfigLoader<Value extends object = Record<string, unkno
       ...((await factory?.redirection()) ??
         connectOptionsOf(typeof connection === 'function' ? connection() : connection)),
     });
+    const core = CORES.get(client);
+    if (core !== undefined) core.config.readers.isLoader = true;
     try {
       const live = await openLive(client, { ...source, report: false });
       live.close();

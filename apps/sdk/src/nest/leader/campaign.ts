@@ -7,12 +7,13 @@ import { checkQueueAccess } from '../../jobs/access.js';
 import { isCausedBy } from '../../jobs/failures.js';
 import { callFunction } from '../../locks/call-chain.js';
 import { RETRY_DELAY_MS } from '../../waiting/backoff.js';
+import { watchProgress } from '../../waiting/progress.js';
 import { sleep } from '../../waiting/sleeps.js';
 import { RunningWork } from '../../work/running-work.js';
 import { callHolding, type HeldLock } from '../locks/current-lock.js';
 import { logFailure, logger } from '../logging.js';
 import type { Task, TaskHost } from '../task.js';
-import { TIMED_OUT, withTimeout } from '../../waiting/races.js';
+import { childController, TIMED_OUT, withTimeout } from '../../waiting/races.js';
 
 const SLOW_STOP_MS = 10_000;
 
@@ -20,15 +21,24 @@ const SLOW_STOP_MS = 10_000;
  * What a `@LeaderOnly` method receives. Its signal aborts when leadership is lost, when a method of the same election
  * fails, and on shutdown.
  */
-export type LeaderContext = HeldLock & { readonly leadership: Leadership };
-type Method = { readonly label: string; readonly call: (context: LeaderContext) => unknown };
+export type LeaderContext = HeldLock & {
+  readonly leadership: Leadership;
+  /** Call it whenever the work has advanced, or has found nothing to do; see `progressTimeoutMs`. */
+  readonly progress: () => void;
+};
+type Term = Omit<LeaderContext, 'progress'>;
+/** One object for each decorated method. */
+type Limit = { readonly progressTimeoutMs: number | undefined };
+type Method = { readonly label: string; readonly call: (context: LeaderContext) => unknown; readonly limit: Limit };
 
 /** One application's candidacy in one election, shared by all methods that name it. */
 export class Campaign implements Task {
   readonly label: string;
   readonly #methods: Method[] = [];
   readonly #work = new RunningWork();
-  #context: LeaderContext | null = null;
+  /** Of the methods that the module has started in this term. */
+  readonly #progress = new Map<Limit, () => void>();
+  #context: Term | null = null;
   /** Under `LatchkeyTestingModule`: the leadership for calls before `init`. */
   #beforeStart: Promise<Leadership> | null = null;
   #term: AbortController | null = null;
@@ -52,23 +62,42 @@ export class Campaign implements Task {
     if (core !== undefined) await checkQueueAccess(core, 'elections', this.name);
   }
 
-  onElected(label: string, call: Method['call']): void {
-    this.#methods.push({ label, call });
+  onElected(label: string, call: Method['call'], limit: Limit): void {
+    this.#methods.push({ label, call, limit });
     // Another method has started the campaign early.
-    if (this.#term !== null) this.#startMethod({ label, call }, this.#term);
+    if (this.#term !== null) this.#startMethod({ label, call, limit }, this.#term);
   }
 
-  async ifLeading(label: string, work: (context: LeaderContext) => Promise<unknown>): Promise<unknown> {
+  async ifLeading(label: string, work: (context: LeaderContext) => Promise<unknown>, limit: Limit): Promise<unknown> {
     const context = this.#context ?? (await this.#contextBeforeFirstTerm(label));
     // After a pause of the process, the deadline passes before the signal's timer fires.
     if (context === null || context.signal.aborted || context.leadership.remainingMs <= 0) return undefined;
-    return this.#work.track(
-      label,
-      callFunction(this.host.work.register, this.name, context.leadership, () => work(context)),
+    const call = limit.progressTimeoutMs === undefined ? null : childController(context.signal);
+    const progress = this.#progress.get(limit) ?? this.#watchProgress(label, limit, call?.signal ?? context.signal);
+    const running = callFunction(this.host.work.register, this.name, context.leadership, () =>
+      work({ ...context, progress }),
     );
+    return this.#work.track(label, call === null ? running : running.finally(() => call.abort(null)));
   }
 
-  async #contextBeforeFirstTerm(label: string): Promise<LeaderContext | null> {
+  #watchProgress(label: string, { progressTimeoutMs: limitMs }: Limit, signal: AbortSignal): () => void {
+    const [core, term, context] = [CORES.get(this.host.client), this.#term, this.#context];
+    if (core === undefined || term === null || context === null) return () => undefined;
+    const timedOut = (error: Error, isAtOnce: boolean): void => {
+      logger.warn(`${error.message}, so this replica resigns`);
+      if (isAtOnce) core.queues.reports.send('failed', this.#holdOf(context), limitMs);
+      term.abort(error);
+      // The method may never return.
+      void context.leadership[Symbol.asyncDispose]();
+    };
+    return watchProgress(core.platform.clock, core.sleeps, { label, limitMs, signal, timedOut });
+  }
+
+  #holdOf({ fencingToken }: Pick<Term, 'fencingToken'>): { space: 'elections'; name: string; fencingToken: number } {
+    return { space: 'elections', name: this.name, fencingToken };
+  }
+
+  async #contextBeforeFirstTerm(label: string): Promise<Term | null> {
     const { client, hasStarted, isUnitTest, runsJobs, warnOnce } = this.host;
     if (this.#firstOutcome !== null) {
       // Neither a bootstrap hook nor the only replica of a unit test may skip a call because the election is still in progress.
@@ -112,10 +141,13 @@ export class Campaign implements Task {
     this.#onOutcome();
   }
 
-  #startMethod({ label, call }: Method, term: AbortController): void {
-    this.ifLeading(label, (context) => callHolding({ held: context, label }, () => call(context))).catch(
+  #startMethod({ label, call, limit }: Method, term: AbortController): void {
+    if (!this.#progress.has(limit)) this.#progress.set(limit, this.#watchProgress(label, limit, term.signal));
+    this.ifLeading(label, (context) => callHolding({ held: context, label }, () => call(context)), limit).catch(
       (error: unknown) => {
         if (!isCausedBy(term.signal, error)) logFailure(`${label} failed`, error);
+        if (!term.signal.aborted && this.#context !== null)
+          CORES.get(this.host.client)?.queues.reports.send('failed', this.#holdOf(this.#context));
         term.abort(error);
       },
     );
@@ -137,11 +169,17 @@ export class Campaign implements Task {
     const end = (): void => term.abort(causes.find((cause) => cause.aborted)?.reason);
     for (const cause of causes) cause.addEventListener('abort', end);
     this.#context = { signal, fencingToken, leadership };
+    this.#progress.clear();
     logger.log(`leading ${name} with fencing token ${fencingToken}`);
     for (const method of this.#methods) this.#startMethod(method, term);
     await ended;
     for (const cause of causes) cause.removeEventListener('abort', end);
     logger.log(`no longer leading ${name}: ${Object(signal.reason).message ?? signal.reason}`);
+    void CORES.get(this.host.client)?.queues.reports.untilReturned(
+      this.#holdOf(leadership),
+      this.#work.settled(),
+      stopping,
+    );
     if (!stopping.aborted && (await withTimeout(this.#work.settled(), SLOW_STOP_MS)) === TIMED_OUT)
       logger.warn(
         `cannot campaign for ${name} until ${this.#work.labels.join(', ')} returns; it must stop when its signal aborts`,

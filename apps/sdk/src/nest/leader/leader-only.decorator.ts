@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { optionCheck, FLAG } from '../../options/option-checks.js';
+import { PROGRESS_TIMEOUT } from '../../waiting/progress.js';
 import { labelOf, wrapMethod } from '../method-wrapper.js';
 import { addTrigger } from '../triggers.js';
 
@@ -11,9 +12,18 @@ export type LeaderOnlyOptions = {
   readonly autoStart?: boolean;
   /** Campaigns right after the provider's own `onModuleInit`, so that a bootstrap hook can wait for the method. Default false. */
   readonly startEarly?: boolean;
+  /**
+   * Without a call of the context's `progress()` for this long, its signal aborts, and another replica leads. It applies to
+   * the whole term if the module starts the method, and otherwise to each call. Default: no limit.
+   */
+  readonly progressTimeoutMs?: number | undefined;
 };
 
-const checkOptions = optionCheck<LeaderOnlyOptions>('@LeaderOnly', { autoStart: FLAG, startEarly: FLAG });
+const checkOptions = optionCheck<LeaderOnlyOptions>('@LeaderOnly', {
+  autoStart: FLAG,
+  startEarly: FLAG,
+  progressTimeoutMs: PROGRESS_TIMEOUT,
+});
 
 /**
  * Calls the method with a `LeaderContext` each time this replica wins the election. It must stop when the context's signal aborts.
@@ -25,9 +35,10 @@ export function LeaderOnly(name: string, options: LeaderOnlyOptions = {}): Metho
     throw new InvalidArgumentError('@LeaderOnly needs the name of an election', { details: { field: 'name' } });
   return (target, key, descriptor) => {
     const startEarly = options.startEarly ?? false;
-    addTrigger(target, key, { decorator: 'LeaderOnly', name, autoStart: options.autoStart, startEarly });
+    const limit = { progressTimeoutMs: options.progressTimeoutMs };
+    addTrigger(target, key, { decorator: 'LeaderOnly', name, autoStart: options.autoStart, startEarly, limit });
     wrapMethod({ target, key, descriptor }, ({ runtime, proceed }) =>
-      runtime.campaign(name).ifLeading(labelOf(target, key), proceed),
+      runtime.campaign(name).ifLeading(labelOf(target, key), proceed, limit),
     );
   };
 }

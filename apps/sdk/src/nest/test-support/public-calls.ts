@@ -68,7 +68,7 @@ export const NEST_SUBJECTS: Readonly<Record<string, Subject>> = {
       }),
       {
         Locked: { args: ['a', {}], options: LOCKED, enums: ['mode'], alsoTakes: lockNames },
-        LeaderOnly: { args: ['a', {}], options: { autoStart: false, startEarly: true } },
+        LeaderOnly: { args: ['a', {}], options: { autoStart: false, startEarly: true, progressTimeoutMs: 60_000 } },
         CronOnce: { args: [SCHEDULE, { name: 'a' }], options: { ...CRON, name: 'a' } },
         Partitioned: { args: ['a', { count: 2 }], options: PARTITIONS, alsoTakes: namesFunction },
         OnConfigChange: {

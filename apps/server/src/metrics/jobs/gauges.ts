@@ -99,7 +99,18 @@ export function summaryOf<Status extends JobStatus | GroupStatus>(
     )
     .filter(([, value]) => Number.isFinite(value));
   const causes = status?.needsAttention === true ? causesOf(status) : [];
-  return { kind, name, samples, causes, needsAttention: status?.needsAttention ?? true };
+  const lacksOnlyReplica = status?.needsAttention === true && lacksOnlyReplicaOf(status);
+  return { kind, name, samples, causes, lacksOnlyReplica, needsAttention: status?.needsAttention ?? true };
+}
+
+function lacksOnlyReplicaOf(status: JobStatus | GroupStatus): boolean {
+  if (!('partitions' in status))
+    return status.problems.every(
+      ({ kind }) => kind === 'unscheduled' || (kind === 'interrupted' && status.lastRun?.catchUp),
+    );
+  const { members, partitions, problems } = status;
+  const isUnled = members.some(({ state }) => state !== 'leaving') && !members.some((each) => each.isCoordinator);
+  return problems.length <= Number(members.length === 0 || isUnled) && partitions.every(({ error }) => error === null);
 }
 
 function causesOf(status: JobStatus | GroupStatus): readonly string[] {

@@ -19,6 +19,8 @@ export type Sample = readonly [metric: string, value: number, label: string];
 
 export type Summary = Subject & {
   readonly needsAttention: boolean;
+  /** All of its trouble ends when a replica takes the work over, as in a start or a deploy. */
+  readonly lacksOnlyReplica: boolean;
   /** Why it needs attention, the most pressing first. Empty if its records cannot be understood. */
   readonly causes: readonly string[];
   readonly samples: readonly Sample[];

@@ -1,0 +1,84 @@
+// Laws: each incident is listed on every node without a gap, so that its alert fires, and goes when it is repaired.
+import { atOnce } from '@latchkey/scheduler';
+import type { Latchkey } from '@latchkey/sdk';
+import { expect, it, vi } from 'vitest';
+import { CORES } from '../../../apps/sdk/src/client-internals.js';
+import { chances } from '../../support/chances.js';
+import { environmentNumber } from '../../support/environment-number.js';
+import { ServiceCluster } from '../../support/service-cluster.js';
+import { NODES } from './fleet.js';
+import { STORIES, type Stage } from './stories.js';
+
+const SEEDS = Array.from({ length: environmentNumber('PROBLEM_SEEDS', 2) }, (_, index) => 1 + index);
+const NOTICED_MS = 100_000;
+const LOOK_MS = 5_000;
+/** Longer than the pause of the rarest caller. */
+const BROKEN_MS = 330_000;
+const RECOVERED_MS = 45_000;
+const INSTANCE = { name: 'billing', host: 'host', pid: 1, version: '2.0.0' };
+
+it.each(SEEDS)(
+  'lists each incident until it is repaired, and nothing else, seed %i',
+  { timeout: 120_000 },
+  async (seed) => {
+    vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    const cluster = await new ServiceCluster({}, 'manual').start();
+    const { clock } = cluster;
+    for (const service of cluster.all) service.problems.start();
+    const chance = chances(seed);
+    const sleep = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimer(ms, resolve));
+    let [isBroken, repair] = [true, (): void => undefined];
+    const label = async (client: Latchkey, labels: Record<string, string>): Promise<unknown> => {
+      const core = CORES.get(client);
+      return core?.requests.call({
+        op: 'instanceRegister',
+        lease: core.session?.id ?? '',
+        instance: { ...INSTANCE, labels },
+      });
+    };
+    const connect = (): Promise<Latchkey> => cluster.connect([NODES[chance(3)] as string], (opened) => opened);
+    const every = async (pauseMs: number, call: () => Promise<unknown>): Promise<void> => {
+      for (; ; await sleep(pauseMs)) await call().catch(() => undefined);
+    };
+    const hang = new Promise<void>((resolve) => (repair = resolve));
+    const stage: Stage = {
+      chance,
+      sleep,
+      connect,
+      hang,
+      label,
+      isBroken: () => isBroken,
+      every: (...args) => void every(...args),
+      wallTimeMs: () => clock.wallTimeMs(),
+    };
+    const [a, b] = await cluster.settle(Promise.all([connect(), connect()]));
+    for (const { play } of STORIES) void sleep(chance(10_000)).then(() => play(stage, a, b));
+    const listAt = (id: string): Map<string, string> =>
+      new Map(
+        atOnce(cluster.at(id).problems.find()).findings.map(({ kind, name, describe }) => {
+          const { cause, details, command } = describe(() => true);
+          return [`${kind} ${name}`, [cause, ...details, command].join('\n')];
+        }),
+      );
+
+    const entries = STORIES.flatMap(({ entry }) => entry ?? []).sort();
+    for (let passedMs = LOOK_MS; passedMs <= NOTICED_MS + BROKEN_MS; passedMs += LOOK_MS) {
+      await clock.advance(LOOK_MS);
+      for (const id of NODES) {
+        const listed = [...listAt(id).keys()].sort();
+        expect(listed, `${id} at ${passedMs} ms`).toEqual(
+          passedMs < NOTICED_MS ? entries.filter((each) => listed.includes(each)) : entries,
+        );
+      }
+    }
+    for (const { entry, says } of STORIES) if (says) expect(listAt('n3').get(entry ?? '')).toMatch(says);
+    const history = await cluster.settle(b.lock('overrun').history());
+    expect(new Set(history.flatMap(({ endReason }) => endReason ?? []))).toEqual(new Set(['maxHoldMs']));
+
+    isBroken = false;
+    repair();
+    await clock.advance(RECOVERED_MS);
+    for (const id of NODES) expect(listAt(id)).toEqual(new Map());
+  },
+);
