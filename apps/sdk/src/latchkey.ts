@@ -32,7 +32,7 @@ import {
 } from './locks/lock-kinds.js';
 import type { RunOnceResult } from './once/once-result.js';
 import { OnceRunner, type RunOnceContext, type RunOnceOptions } from './once/run-once.js';
-import { checked, CHECKED_LATER, oneOf, optionCheck } from './options/option-checks.js';
+import { checked, CHECKED_LATER, isPlainObject, oneOf, optionCheck, refuseOptions } from './options/option-checks.js';
 import { PartitionGroup } from './partitions/partition-group.js';
 import type { PartitionOptions } from './partitions/partition-options.js';
 import { CONSISTENCY_RULES, consistencyField, type ConsistencyOptions } from './requests/read-consistency.js';
@@ -141,6 +141,11 @@ export class Latchkey implements AsyncDisposable {
 
   /** The election with this name. */
   election(name: string): ElectionHandle {
+    refuseOptions(
+      'election',
+      arguments[1],
+      'pass waitMs and signal to campaign() or run(), and fence writes with fencedWrite()',
+    );
     return new ElectionHandle(name, this.core);
   }
 
@@ -272,6 +277,9 @@ export class Latchkey implements AsyncDisposable {
    * except timed ones. A function that runs on keeps its lock. May be called again. To let work finish, use `shutdown()`.
    */
   close(): Promise<void> {
+    // As a listener, it gets a signal's name or an event.
+    if (isPlainObject(arguments[0]))
+      refuseOptions('close', arguments[0], 'for a time limit, use shutdown({ timeoutMs })');
     return ClientShutdown.of(this.core).atOnce();
   }
 

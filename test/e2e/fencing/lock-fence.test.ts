@@ -75,6 +75,44 @@ describe.each(POOLS)('a lock with %s as its fence', (_, source) => {
     expect([work.mock.calls, (await client.lock('a').inspect()).holders]).toEqual([[], []]);
   });
 
+  it('ends the wait for a connection at waitMs, the signal and the end of the hold', async () => {
+    const options = { fence: await source(1) };
+    const [work, busy, freed, stop] = [vi.fn<() => void>(), latch(), latch(), new AbortController()];
+    const lock = await client.lock('held', options).acquire();
+    const blocking = fencedWrite(options.fence, fence(1), (_sql) => (busy.open(), freed.opened));
+    await busy.opened;
+    const failures = [
+      client.lock('a', options).run(work, { waitMs: 500 }),
+      client.timedLock('b', { ...options, ttlMs: 600_000 }).run(work, { signal: stop.signal }),
+      client.lock('c', options).run(work, { maxHoldMs: 50 }),
+      lock.transaction(async (_sql) => work()),
+    ].map((call) => call.catch(String));
+    await expect.poll(async () => (await rival.lock('b').inspect()).holders).toHaveLength(1);
+    stop.abort(new Error('given up'));
+    await lock.release();
+    expect(await Promise.all(failures)).toEqual(
+      ['no connection within waitMs', 'given up', 'maxHoldMs', 'held'].map((text) => expect.stringContaining(text)),
+    );
+    freed.open();
+    await blocking;
+    // The only connection is back in the pool.
+    await options.fence.query('SELECT 1');
+    expect([work.mock.calls, (await rival.listLocks()).locks]).toEqual([[], []]);
+  });
+
+  it('refuses options and a generator for its transaction', async () => {
+    await client.lock('a', { fence: await source(1) }).run(async (context) => {
+      const { transaction } = Object(context);
+      const write = (sql: SqlRunner) => insert(sql, 'a');
+      await expect(transaction(write, { isolationLevel: 'SERIALIZABLE' })).rejects.toThrow('takes no options');
+      await expect(
+        transaction(async function* (sql: SqlRunner) {
+          yield write(sql);
+        }),
+      ).rejects.toThrow('generator');
+    });
+  });
+
   it('ends a hung transaction at maxHoldMs, so that twelve later callers write', async () => {
     const [pool, hung] = [await source(10), latch()];
     const write = (token: number, work: (sql: SqlRunner) => Promise<unknown>) => fencedWrite(pool, fence(token), work);

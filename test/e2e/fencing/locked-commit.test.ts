@@ -10,7 +10,7 @@ import { DataSource, type EntityManager } from 'typeorm';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { fenceSql, guardFence, Latchkey, type SqlRunner } from '@latchkey/sdk';
 import { currentLock, LatchkeyModule, Locked } from '../../../apps/sdk/src/nest/index.js';
-import { cluster, startReplica, useReplicas } from '../../../apps/sdk/src/nest/test-support/replicas.js';
+import { cluster, Gate, startReplica, useReplicas } from '../../../apps/sdk/src/nest/test-support/replicas.js';
 import { queryOnce } from '../../support/postgres.js';
 import { fence, FenceDatabase, insert } from './fence-database.js';
 
@@ -108,6 +108,8 @@ describe('all of eight deposits count', () => {
       'with a manager that only its statements show': (accounts) =>
         inTypeOrm((sql) => accounts.run(null, () => deposit(sql))),
       'with a pg client in an object': (accounts) => inPg((db) => accounts.run({ db }, () => deposit(db))),
+      'with a pg client deep in an object': (accounts) =>
+        inPg((db) => accounts.run({ request: { context: { db } } }, () => deposit(db))),
       'with guardFence': (accounts) => inTypeOrm((sql) => accounts.guarded(['account'], sql)),
       'with a fence by its token': (accounts) => accounts.fenced(),
       'with a fence, although the callers have emptied the pool': (accounts) =>
@@ -166,6 +168,20 @@ describe.each(Object.entries({ TypeORM: inTypeOrm, pg: inPg }))('a transaction o
     await expect.poll(holders).toBe(0);
   });
 
+  it('fails when its lock ends, which lets the next holder write although the caller hangs', async () => {
+    const { app, accounts } = await start();
+    const hung = new Gate();
+    const lost = inTransaction(async (sql) => {
+      await accounts.run(sql, () => deposit(sql));
+      await hung.pass();
+    }).catch((error: unknown) => error);
+    await hung.reachedBy(1);
+    await cluster.expireSession(app.get(Latchkey));
+    await inTransaction((sql) => accounts.run(sql, () => deposit(sql)));
+    hung.open();
+    expect([await lost, await balance()]).toEqual([expect.any(Error), 1]);
+  });
+
   it('keeps no lock whose fence it has checked', async () => {
     const { accounts } = await start();
     await inTransaction(async (sql) => {
@@ -178,12 +194,23 @@ describe.each(Object.entries({ TypeORM: inTypeOrm, pg: inPg }))('a transaction o
 
 it('rolls back a transaction of TypeORM whose lock is lost before the commit', async () => {
   const { app, accounts } = await start();
-  const lost = inTypeOrm(async (sql) => {
+  const lost = dataSource.transaction(async (sql) => {
     await accounts.run(sql, () => insert(sql, 'unlocked'));
     await cluster.expireSession(app.get(Latchkey));
   });
   await expect(lost).rejects.toMatchObject({ code: 'SESSION_LOST' });
   expect(await database.notes()).toEqual([]);
+});
+
+it('rejects the COMMIT of a pg client whose lock is lost, and leaves the client fit for use', async () => {
+  const { app, accounts } = await start();
+  const client = await database.client();
+  await client.query('BEGIN');
+  await accounts.run(client, () => insert(client, 'unlocked'));
+  await cluster.expireSession(app.get(Latchkey));
+  await expect(client.query('/* traced */ commit')).rejects.toMatchObject({ code: 'SESSION_LOST' });
+  await insert(client, 'later');
+  expect([await database.notes(), Object.hasOwn(client, 'query')]).toEqual([['later'], false]);
 });
 
 it('frees the lock of a transaction whose connection is lost', async () => {

@@ -72,4 +72,16 @@ export const FIXES_2_0_FENCES = [
       fix: 'keeps its lock until the commit',
     },
   },
+  {
+    id: 'pg-commits-without-lock',
+    breaks: 'the COMMIT of a pg client resolves after its lock was lost',
+    file: 'apps/sdk/src/nest/locks/commit-guard.ts',
+    find: 'if (isGuarding) assertHeld();',
+    replace: '',
+    tests: ['test/e2e/fencing/locked-commit.test.ts', '--testNamePattern=rejects the COMMIT'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'keeps its lock until the commit',
+    },
+  },
 ];

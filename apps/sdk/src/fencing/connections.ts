@@ -192,10 +192,17 @@ function entityManagerOf(sql: SqlRunner): EntityManager | null {
 function typeOrmPool(dataSource: DataSource): Pool {
   return {
     identity: dataSource,
-    take() {
+    async take() {
       const runner = dataSource.createQueryRunner();
+      try {
+        // Otherwise the first statement would wait for the pool, where nothing can end the wait.
+        await runner.connect?.();
+      } catch (error) {
+        await runner.release();
+        throw error;
+      }
       const connection: Pooled = { ...typeOrmConnection(runner, runner.manager), release: () => runner.release() };
-      return Promise.resolve(watched(connection, () => runner.connect?.(), dataSource));
+      return watched(connection, () => runner.connect?.(), dataSource);
     },
   };
 }

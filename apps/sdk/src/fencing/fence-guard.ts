@@ -1,8 +1,8 @@
 import { holdOfToken } from '../locks/token-holds.js';
-import { checked, KEY_PART, type Rule } from '../options/option-checks.js';
+import { checked, KEY_PART, refuseOptions, type Rule } from '../options/option-checks.js';
 import { connectionSource, type FencedClient } from './connections.js';
 import { CHECKED_HOLDS, raiseFence, type Fence } from './fence-check.js';
-import { runFenced, type Write } from './fenced-transaction.js';
+import { OWN_TRANSACTION, runFenced, type Write } from './fenced-transaction.js';
 import { enclosingConnection } from './nesting.js';
 import type { SqlRunner } from './sql-runner.js';
 import { fenceTransactionId, noTransaction } from './transaction-state.js';
@@ -33,7 +33,7 @@ export async function guardFence(sql: SqlRunner, fence: Fence): Promise<void> {
  * From a `pg` pool or a TypeORM `DataSource`, it takes a connection and releases it. Calls that share one connection run one after another.
  * Write through the parameter, and leave the commit to this function. If the call resolves, no higher token has passed before any of its writes.
  * If the token's lock ends first, the transaction is rolled back.
- * @throws StaleFencingTokenError; LockHeldError if the fence's row stays locked; the reason why the lock has ended; the error of `write`; a plain Error if `write` swallowed the error of a statement;
+ * @throws StaleFencingTokenError; LockHeldError if the fence's row stays locked; UnavailableError if the pool gives no connection; the reason why the lock has ended; the error of `write`; a plain Error if `write` swallowed the error of a statement;
  * InvalidArgumentError if `write` declares no parameter, or `sql` is not an object of `pg` or TypeORM
  */
 export async function fencedWrite<Result, Sql extends SqlRunner = SqlRunner>(
@@ -41,6 +41,7 @@ export async function fencedWrite<Result, Sql extends SqlRunner = SqlRunner>(
   fence: Fence,
   write: (client: FencedClient<Sql>) => Promise<Result>,
 ): Promise<Result> {
+  refuseOptions('fencedWrite', arguments[3], OWN_TRANSACTION);
   const resource = checked('fencedWrite', 'resource', RESOURCE, fence.resource);
   // A caller may store its next token in the same object, which must not pass a second check for this call.
   const own: Fence = { resource, token: fence.token };

@@ -1,5 +1,6 @@
 // The path of `fencedWrite`: take a connection, begin, check the fence, call, commit.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { refuseLazy } from '../jobs/call-job.js';
 import type { TokenHold } from '../locks/token-holds.js';
 import { unlessAborted } from '../waiting/races.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
@@ -7,6 +8,7 @@ import { connectionSource, unknownObject } from './connections.js';
 import { checkAgain, raiseFence, type Fence } from './fence-check.js';
 import { duringLoan, lend, newLoan } from './lent-client.js';
 import { enclosingConnection, inFrame, openFrames, take, type Taken } from './nesting.js';
+import { limitingWait, type PoolWait } from './pool-wait.js';
 import type { SqlRunner } from './sql-runner.js';
 import {
   failTransaction,
@@ -22,7 +24,12 @@ type Scope = {
   readonly hold: TokenHold | undefined;
   /** Further resources to check with the token. */
   readonly others: readonly string[];
+  readonly wait?: PoolWait;
 };
+
+/** For a caller that passes options to a fenced transaction. */
+export const OWN_TRANSACTION =
+  'for another isolation level, begin the transaction yourself and call guardFence() in it';
 
 /** A transaction in which the fence has passed. Ending it releases its connection. */
 type OpenTransaction = {
@@ -44,9 +51,11 @@ export async function runFenced<Result>(
       { details: { field: 'write' } },
     );
   const source = connectionSource(sql);
-  const connection = await take(enclosingConnection(source, fence.resource) ?? source, fence);
-  const transaction = await beginAndCheck(connection, fence, scope);
   const ended = scope.hold?.ended;
+  const connection = await limitingWait(fence.resource, ended, scope.wait ?? {}, (signal) =>
+    take(enclosingConnection(source, fence.resource) ?? source, fence, signal),
+  );
+  const transaction = await beginAndCheck(connection, fence, scope);
   const run = (client: SqlRunner): Promise<Result> =>
     inFrame({ resources: [fence.resource, ...scope.others], connection: { ...connection, client } }, () =>
       write(client),
@@ -58,6 +67,7 @@ export async function runFenced<Result>(
     result = await (connection.pool === null
       ? callOnOwn(connection, run, ended)
       : callOnLent(connection, fence, run, ended));
+    refuseLazy(result);
     ended?.throwIfAborted();
   } catch (error) {
     // A rollback would wait behind a statement that hangs.

@@ -92,7 +92,7 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
 const isIdle = (client: SqlRunner): boolean => Object(client).getTransactionStatus?.() === 'I';
 
 /** Fails a call of `query` in each form that `pg` has: with a callback, with a cursor or stream, or for a promise. */
-function refuse(args: readonly unknown[], error: unknown): unknown {
+export function refuse(args: readonly unknown[], error: unknown): unknown {
   const { callback, submit } = Object(args[0]);
   const report = [callback, ...args].findLast((each) => typeof each === 'function');
   if (report !== undefined) return process.nextTick(report, error);

@@ -1,9 +1,10 @@
 // The `fence` option of a lock.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import type { TokenHold } from '../locks/token-holds.js';
-import { optional, type Rule } from '../options/option-checks.js';
+import { optional, refuseOptions, type Rule } from '../options/option-checks.js';
 import { isDatabase } from './connections.js';
-import { runFenced, type Write } from './fenced-transaction.js';
+import { OWN_TRANSACTION, runFenced, type Write } from './fenced-transaction.js';
+import type { PoolWait } from './pool-wait.js';
 import type { SqlRunner } from './sql-runner.js';
 
 /** Runs `callback` in a transaction that the lock's fence protects. Write through its parameter, and leave the commit to this function. */
@@ -20,6 +21,8 @@ export const NO_FENCE = (): Promise<never> =>
     }),
   );
 
+type WaitOptions = { readonly waitMs?: number | undefined; readonly signal?: AbortSignal | undefined };
+
 export class LockFence {
   /** Sorted, so that all holders lock the rows in one order. */
   readonly #names: readonly string[];
@@ -31,10 +34,17 @@ export class LockFence {
     this.#names = names.toSorted();
   }
 
+  /** Call it when the wait for the lock begins. The wait for a connection, to record the token, is part of that one. */
+  beginWait(options: WaitOptions | undefined, defaults?: WaitOptions): PoolWait {
+    const { waitMs, signal } = { ...defaults, ...options };
+    return { signals: [signal], deadlineMs: typeof waitMs === 'number' ? performance.now() + waitMs : Infinity };
+  }
+
   /** Records the token before the holder reads anything: from then on, no earlier holder can write. Releases the lock if that fails. */
-  async record<Held extends AsyncDisposable>(lock: Held, hold: TokenHold): Promise<Held> {
+  async record<Held extends AsyncDisposable>(lock: Held, hold: TokenHold, wait: PoolWait = {}): Promise<Held> {
     try {
-      await this.transaction(hold, (_client) => Promise.resolve());
+      const signals = [...(wait.signals ?? []), hold.ended];
+      await this.#run(hold, (_client) => Promise.resolve(), { ...wait, signals });
       hold.ended.throwIfAborted();
       return lock;
     } catch (error) {
@@ -43,12 +53,18 @@ export class LockFence {
     }
   }
 
-  transaction<Result>(hold: TokenHold, callback: (client: never) => Promise<Result>): Promise<Result> {
-    const [resource = '', ...others] = this.#names;
+  async transaction<Result>(
+    hold: TokenHold,
+    callback: (client: never) => Promise<Result>,
+    options: unknown,
+  ): Promise<Result> {
+    refuseOptions('transaction', options, OWN_TRANSACTION);
     // The handle's type names the client that this database gives.
-    return runFenced(this.database, { resource, token: hold.fencingToken }, callback as Write<Result>, {
-      hold,
-      others,
-    });
+    return this.#run(hold, callback as Write<Result>, {});
+  }
+
+  #run<Result>(hold: TokenHold, write: Write<Result>, wait: PoolWait): Promise<Result> {
+    const [resource = '', ...others] = this.#names;
+    return runFenced(this.database, { resource, token: hold.fencingToken }, write, { hold, others, wait });
   }
 }

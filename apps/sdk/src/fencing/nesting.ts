@@ -4,6 +4,7 @@ import type { Connection, Lent, Pool } from './connections.js';
 import type { Fence } from './fence-check.js';
 import { Turns } from '../waiting/turns.js';
 import { originalOf } from './lent-client.js';
+import { borrow } from './pool-wait.js';
 
 /** A connection that no other call uses until `release`. */
 export type Taken = Connection & {
@@ -37,8 +38,9 @@ export function enclosingConnection(source: Pool | Connection, resource: string)
   return enclosingFrames().find(holds)?.connection ?? null;
 }
 
-export async function take(source: Pool | Connection, fence: Fence): Promise<Taken> {
-  if ('take' in source) return { ...(await takeInTurn(source, fence)), pool: source, isNested: false };
+/** @param signal ends the wait for a pool */
+export async function take(source: Pool | Connection, fence: Fence, signal?: AbortSignal): Promise<Taken> {
+  if ('take' in source) return { ...(await takeInTurn(source, fence, signal)), pool: source, isNested: false };
   const original = originalOf(source.sql);
   const outer = enclosingFrames().findLast(({ connection }) => connection && originalOf(connection.sql) === original);
   // Concurrent calls on one connection would commit and roll back each other's statements.
@@ -50,13 +52,13 @@ export async function take(source: Pool | Connection, fence: Fence): Promise<Tak
 }
 
 /** The calls of one holder need the same row. They wait for each other here, so that one that hangs costs a single connection. */
-async function takeInTurn(pool: Pool, { resource, token }: Fence): Promise<Lent> {
+async function takeInTurn(pool: Pool, { resource, token }: Fence, signal: AbortSignal | undefined): Promise<Lent> {
   // A nested call has a row already. It waits in Postgres, which detects a deadlock.
-  if (openFrames().length > 0) return pool.take();
+  if (openFrames().length > 0) return borrow(pool, resource, signal);
   const turns = turnsOfPools.get(pool.identity) ?? new Turns();
   turnsOfPools.set(pool.identity, turns);
   const pass = await turns.take([`${token} ${resource}`]);
-  const lent = await pool.take().catch((error: unknown) => {
+  const lent = await borrow(pool, resource, signal).catch((error: unknown) => {
     pass();
     throw error;
   });

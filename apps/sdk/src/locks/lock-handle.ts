@@ -2,7 +2,9 @@ import type { LockHold, LockKindFields, WireLock } from '@latchkey/contracts';
 import { fromJsonBytes, toJsonBytes } from '../kv/text-codec.js';
 import { hasCode, InvalidArgumentError } from '../errors/latchkey-error.js';
 import { NO_FENCE, type LockFence, type FencedTransaction } from '../fencing/lock-fence.js';
+import type { PoolWait } from '../fencing/pool-wait.js';
 import type { SqlRunner } from '../fencing/sql-runner.js';
+import { refuseLazy } from '../jobs/call-job.js';
 import {
   adviceFor,
   checked,
@@ -98,20 +100,22 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
    * reason when it aborts
    */
   async acquire(options?: Options): Promise<Lock<Client>> {
+    const wait = this.spec.fence?.beginWait(options, this.spec.defaults);
     const maxHoldMs = this.#maxHoldOf(options);
     const pending = this.#demand(options);
     const entry = pending instanceof Promise ? await pending : pending;
-    return this.#fenced(this.#lockOn(entry, pending, maxHoldMs), entry);
+    return this.#fenced(this.#lockOn(entry, pending, maxHoldMs), entry, wait);
   }
 
   /** Acquires the lock if it is free now, and otherwise returns null. */
   async tryAcquire(options?: Omit<AcquireOptions, 'waitMs'> & Omit<Options, 'waitMs'>): Promise<Lock<Client> | null> {
     const maxHoldMs = this.#maxHoldOf(options);
     const immediate = withoutWait(this.#check(options ?? {}));
+    const wait = this.spec.fence?.beginWait(immediate, this.spec.defaults);
     try {
       const pending = this.#obtain(immediate);
       const entry = pending instanceof Promise ? await pending : pending;
-      return await this.#fenced(this.#lockOn(entry, pending, maxHoldMs), entry);
+      return await this.#fenced(this.#lockOn(entry, pending, maxHoldMs), entry, wait);
     } catch (error) {
       this.#reportRefusal('tried', error);
       if (hasCode(error, 'LOCK_HELD', 'LOCK_WAIT_TIMEOUT')) return null;
@@ -129,15 +133,16 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
     options?: Options,
   ): Promise<Result> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
+    const wait = this.spec.fence?.beginWait(options, this.spec.defaults);
     const maxHoldMs = this.#maxHoldOf(options);
     const pending = this.#demand(options);
     const entry = pending instanceof Promise ? await pending : pending;
     const lock = this.#lockOn(entry, pending, maxHoldMs);
     const { fence } = this.spec;
-    if (fence !== undefined) await fence.record(lock, entry);
+    if (fence !== undefined) await fence.record(lock, entry, wait);
     // The client has closed since the grant.
     if (entry.loss !== null) return lock[Symbol.asyncDispose]().then(() => Promise.reject(entry.loss));
-    const transaction: FencedTransaction<Client> = fence === undefined ? NO_FENCE : (write) => lock.transaction(write);
+    const transaction: FencedTransaction<Client> = fence === undefined ? NO_FENCE : lock.transaction.bind(lock);
     const call = (): Promise<Result> | Result =>
       work({ signal: lock.signal, fencingToken: lock.fencingToken, lock, transaction });
     // A call that re-enters the lock stays in the context that it has.
@@ -147,6 +152,7 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
     let result: Result;
     try {
       result = await (maxHoldMs === undefined ? running : this.#limit(running, maxHoldMs, lock, frame.work));
+      refuseLazy(result);
     } catch (error) {
       const loss = HELD_BY_JOBS.has(entry) ? null : lossOf(lock);
       await lock[Symbol.asyncDispose]();
@@ -240,8 +246,8 @@ export class LockHandle<Options extends AcquireOptions = AcquireOptions, Client 
     return new Lock(this.name, entry, obtained === entry ? limit : undefined, this.spec.fence);
   }
 
-  #fenced(lock: Lock<Client>, entry: HeldEntry): Lock<Client> | Promise<Lock<Client>> {
-    return this.spec.fence?.record(lock, entry) ?? lock;
+  #fenced(lock: Lock<Client>, entry: HeldEntry, wait: PoolWait | undefined): Lock<Client> | Promise<Lock<Client>> {
+    return this.spec.fence?.record(lock, entry, wait) ?? lock;
   }
 
   #ask(request: EntryRequest, chain: readonly HeldEntry[]): Promise<HeldEntry> {

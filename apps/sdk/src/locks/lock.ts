@@ -59,7 +59,7 @@ export class Lock<Client = SqlRunner> implements AsyncDisposable {
    * @throws as `fencedWrite`; InvalidArgumentError without a `fence`
    */
   transaction<Result>(callback: (client: Client) => Promise<Result>): Promise<Result> {
-    return this.fence?.transaction(this.entry, callback) ?? NO_FENCE();
+    return this.fence?.transaction(this.entry, callback, arguments[1]) ?? NO_FENCE();
   }
 
   /**

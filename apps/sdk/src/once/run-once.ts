@@ -20,7 +20,7 @@ import { afterRun, afterThrow } from '../locks/interrupted-run.js';
 import type { LockContext } from '../locks/lock-handle.js';
 import { exclusiveLock } from '../locks/lock-kinds.js';
 import { HELD_BY_JOBS } from '../locks/held-by-jobs.js';
-import { CHECKED_LATER, DURATION, FUNCTION, optionCheck, SIGNAL } from '../options/option-checks.js';
+import { adviceFor, CHECKED_LATER, DURATION, FUNCTION, optionCheck, SIGNAL } from '../options/option-checks.js';
 import { warnOnce } from '../options/option-warnings.js';
 import { ExpiredRecords } from './expired-records.js';
 import { readOnceRecord, storableResult, type OnceRecord } from './once-record.js';
@@ -52,12 +52,16 @@ export type RunOnceOptions = {
 
 type Work = (context: RunOnceContext) => unknown;
 
-const checkOptions = optionCheck<RunOnceOptions>('runOnce', {
-  forMs: CHECKED_LATER,
-  waitMs: DURATION,
-  signal: SIGNAL,
-  onSkip: FUNCTION,
-});
+const checkOptions = optionCheck<RunOnceOptions>(
+  'runOnce',
+  {
+    forMs: CHECKED_LATER,
+    waitMs: DURATION,
+    signal: SIGNAL,
+    onSkip: FUNCTION,
+  },
+  adviceFor(['maxHoldMs', 'timeoutMs', 'durationMs'], 'it cannot end its function, so set a time limit inside that'),
+);
 
 /** Runs a function under the lock `once/<name>`, unless the key of that name records a success. */
 export class OnceRunner {

@@ -1,6 +1,8 @@
 // The messages and the gravest cases. `wrong-values.system.test.ts` checks that no mistake in any call passes.
+import { of } from 'rxjs';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { connect, InvalidArgumentError, type Latchkey } from '../index.js';
+import { enableGracefulShutdown } from '../nest/index.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';
 
 // oxlint-disable-next-line typescript/no-explicit-any -- as in plain JavaScript
@@ -37,6 +39,10 @@ it.each<[string, () => unknown]>([
   ],
   ['as its options, but got a Promise', () => client.lock('a').run(work, untyped(Promise.resolve({})))],
   ['"ttlMs"; did you mean forMs?', () => client.runOnce('a', work, untyped({ ttlMs: 5 }))],
+  ['"maxHoldMs"; it cannot end its function', () => client.runOnce('a', work, untyped({ maxHoldMs: 5 }))],
+  ['election() takes no options', () => Object(client).election('a', { fence: {} }).run(null, work)],
+  ['use shutdown({ timeoutMs })', () => Object(client).close({ timeoutMs: 5 })],
+  ['set shutdownTimeoutMs', () => Object(enableGracefulShutdown)({}, { timeoutMs: 5 })],
   ['pass a token as the option token', () => connect({ endpoints: ['http://127.0.0.1:1?token=a'] })],
   ['"colour". Its options are { forMs,', () => client.runOnce('a', work, untyped({ colour: 5 }))],
 ])('refuses before any work: %s', async (message, call) => {
@@ -46,6 +52,12 @@ it.each<[string, () => unknown]>([
   expect(error).toBeInstanceOf(InvalidArgumentError);
   expect(String(error)).toContain(message);
   expect(work).not.toHaveBeenCalled();
+});
+
+it.each([function* () {}, async function* () {}, () => of(1)])('refuses lazy work under a lock: %s', async (lazy) => {
+  for (const handle of [client.lock('lazy'), client.timedLock('lazy', { ttlMs: 60_000 })])
+    await expect(handle.run<unknown>(lazy)).rejects.toThrow('Observable or generator');
+  expect((await client.lock('lazy').inspect()).holders).toEqual([]);
 });
 
 it('takes undefined for absent, under any name', async () => {

@@ -97,6 +97,19 @@ export function optionCheck<Options extends object>(
   };
 }
 
+/**
+ * For a call without options, which JavaScript lets a program pass anyway. An object without a value counts as absent.
+ * @throws InvalidArgumentError
+ */
+export function refuseOptions(call: string, given: unknown, advice: string): void {
+  if (given === undefined || (isPlainObject(given) && Object.values(given).every((value) => value === undefined)))
+    return;
+  throw invalid('options', `${call}() takes no options; ${advice}`);
+}
+
+export const isPlainObject = (value: unknown): value is object =>
+  typeof value === 'object' && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value));
+
 /** A node refuses a field that it does not know, even if it is undefined. */
 function without<Options extends object>(options: Options, name: string): Options {
   const copy = { ...options };

@@ -78,7 +78,7 @@ export class TimedHold<Client = SqlRunner> implements AsyncDisposable {
    * @throws as `fencedWrite`; InvalidArgumentError without a `fence`
    */
   transaction<Result>(callback: (client: Client) => Promise<Result>): Promise<Result> {
-    return this.#fence?.transaction(this.#state, callback) ?? NO_FENCE();
+    return this.#fence?.transaction(this.#state, callback, arguments[1]) ?? NO_FENCE();
   }
 
   /**

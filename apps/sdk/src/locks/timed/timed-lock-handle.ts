@@ -1,7 +1,9 @@
 import { isLeaseIdText } from '@latchkey/contracts';
 import { hasCode, InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { FENCE, LockFence, type FencedTransaction } from '../../fencing/lock-fence.js';
+import type { PoolWait } from '../../fencing/pool-wait.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
+import { refuseLazy } from '../../jobs/call-job.js';
 import { checked, CHECKED_LATER, optionCheck, REQUIRED_FUNCTION, REQUIRED_TEXT } from '../../options/option-checks.js';
 import { callFunction, enclosingEntries } from '../call-chain.js';
 import type { EntryRequest } from '../entry-request.js';
@@ -63,7 +65,8 @@ export class TimedLockHandle<Client = SqlRunner> {
    * the signal's reason when it aborts
    */
   async acquire(options: Omit<AcquireOptions, 'maxHoldMs'> = {}): Promise<TimedHold<Client>> {
-    return this.#holdOn(await this.#obtain(options));
+    const wait = this.#fence?.beginWait(options);
+    return this.#holdOn(await this.#obtain(options), wait);
   }
 
   /** Acquires the lock if it is free now, and otherwise returns null. */
@@ -86,10 +89,11 @@ export class TimedLockHandle<Client = SqlRunner> {
     options: Omit<AcquireOptions, 'maxHoldMs'> = {},
   ): Promise<Result> {
     checked('run', 'work', REQUIRED_FUNCTION, work);
+    const wait = this.#fence?.beginWait(options);
     const state = await this.#obtain(options);
-    const pending = this.#holdOn(state);
+    const pending = this.#holdOn(state, wait);
     const lock = pending instanceof Promise ? await pending : pending;
-    const transaction: FencedTransaction<Client> = (write) => lock.transaction(write);
+    const transaction: FencedTransaction<Client> = lock.transaction.bind(lock);
     const call = (): Promise<Result> | Result =>
       work({ signal: lock.signal, fencingToken: lock.fencingToken, lock, transaction });
     // The release is part of the work, because the end of the session would not free the hold.
@@ -98,6 +102,7 @@ export class TimedLockHandle<Client = SqlRunner> {
       let loss: Error | null;
       try {
         result = await (state.around === undefined ? call() : state.around(call));
+        refuseLazy(result);
         loss = state.checkLoss();
       } catch (error) {
         loss = state.checkLoss();
@@ -120,9 +125,9 @@ export class TimedLockHandle<Client = SqlRunner> {
     return state === null ? null : new TimedHold(this.name, state, this.#fence);
   }
 
-  #holdOn(state: HoldState): TimedHold<Client> | Promise<TimedHold<Client>> {
+  #holdOn(state: HoldState, wait: PoolWait | undefined): TimedHold<Client> | Promise<TimedHold<Client>> {
     const hold = new TimedHold<Client>(this.name, state, this.#fence);
-    return this.#fence?.record(hold, state) ?? hold;
+    return this.#fence?.record(hold, state, wait) ?? hold;
   }
 
   #obtain(options: AcquireOptions): Promise<HoldState> {

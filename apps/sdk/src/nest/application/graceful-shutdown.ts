@@ -1,6 +1,7 @@
 import type { Server, ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { INestApplication, INestApplicationContext } from '@nestjs/common';
+import { refuseOptions } from '../../options/option-checks.js';
 
 /** With the default `shutdownTimeoutMs`, these fit the 30 s that most platforms allow. */
 export const REQUESTS_WAIT_MS = 7_000;
@@ -12,6 +13,7 @@ const POLL_MS = 100;
  * Call it before `listen()`, in place of `enableShutdownHooks()`. It also takes a microservice or an application context.
  */
 export function enableGracefulShutdown(app: INestApplicationContext): void {
+  refuseOptions('enableGracefulShutdown', arguments[1], 'set shutdownTimeoutMs in LatchkeyModule.forRoot()');
   const finishRequests = hasServer(app) ? followRequests(app.getHttpServer()) : async () => undefined;
   const stop = async (): Promise<void> => {
     await Promise.race([finishRequests(), sleep(REQUESTS_WAIT_MS)]);

@@ -1,5 +1,6 @@
 import type { Frame } from '../../locks/call-chain.js';
 import type { Lock } from '../../locks/lock.js';
+import { listenForAbort, stopListening } from '../../waiting/shared-signal.js';
 import { Turns } from '../../waiting/turns.js';
 
 /** A lock whose method has ended. */
@@ -7,6 +8,8 @@ export type KeptLock = {
   readonly names: readonly string[];
   readonly lock: Lock;
   readonly frame: Frame;
+  /** Aborts when its hold ends. */
+  readonly ended: AbortSignal;
   /** Settles like the lock's `run`, after the release. */
   readonly finished: () => Promise<unknown>;
 };
@@ -20,11 +23,16 @@ export class Enclosure {
   readonly #ended = new Promise<void>((resolve) => (this.#onEnded = resolve));
   isOpen = true;
 
-  constructor(private readonly cleanUp: () => void = () => undefined) {}
+  /** @param onLoss called when a lock ends before the enclosure does */
+  constructor(
+    private readonly cleanUp: () => void = () => undefined,
+    private readonly onLoss: () => void = () => undefined,
+  ) {}
 
   /** Resolves when the lock may be released. */
   keep(kept: KeptLock): Promise<void> {
     this.kept.push(kept);
+    if (this.isOpen) listenForAbort(kept.ended, this.onLoss);
     return this.#ended;
   }
 
@@ -37,6 +45,7 @@ export class Enclosure {
   async end(): Promise<readonly unknown[]> {
     if (this.isOpen) this.cleanUp();
     this.isOpen = false;
+    for (const { ended } of this.kept) stopListening(ended, this.onLoss);
     this.#onEnded();
     const outcomes = await Promise.allSettled(this.kept.map(({ finished }) => finished()));
     return outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));

@@ -68,6 +68,7 @@ export async function runOutlasting(
           names,
           lock,
           frame,
+          ended: entry.ended,
           // The lock may have to outlast another enclosure, which ends only after this one.
           finished: async () => (open.some(({ isOpen }) => isOpen) ? undefined : running),
         }),

@@ -4,6 +4,9 @@ import { EventEmitter } from 'node:events';
 import { hasTransaction, isPgClient } from '../../fencing/connections.js';
 import { originalOf } from '../../fencing/lent-client.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
+import { failTransaction } from '../../fencing/transaction-state.js';
+import { isPlainObject } from '../../options/option-checks.js';
+import { guardCommit } from './commit-guard.js';
 import { Enclosure } from './enclosure.js';
 
 type DataSource = { readonly subscribers: object[]; readonly manager?: unknown };
@@ -21,6 +24,9 @@ export type TransactionSource = { readonly manager?: unknown; readonly tx?: unkn
 
 /** TypeORM has no event for a transaction whose connection is lost or released. */
 const RUNNER_POLL_MS = 250;
+/** The search for a transaction in an argument. Below its own fields it enters only plain objects, because a request leads to the whole application. */
+const MAX_DEPTH = 4;
+const MAX_SEARCHED_OBJECTS = 64;
 
 /** Checks only the prototype, because a provider may be a proxy that works only during a request. */
 export function isTransactionSource(provider: object): provider is TransactionSource {
@@ -43,11 +49,7 @@ export class CallTransactions {
 
   constructor(sources: readonly TransactionSource[], args: readonly unknown[]) {
     for (const source of sources) ignoringErrors(() => this.#addSource(source));
-    for (const argument of args)
-      ignoringErrors(() => {
-        this.#add(argument);
-        for (const field of fieldsOf(argument)) ignoringErrors(() => this.#add(field));
-      });
+    for (const argument of args) this.#search(argument);
   }
 
   /** Those that have begun before the call. */
@@ -84,6 +86,21 @@ export class CallTransactions {
     if (!this.#isRunning) return;
     this.#runners.add(queryRunner);
     if (isInnermost && query?.includes('INSERT INTO latchkey_fence')) this.#fenced.add(queryRunner);
+  }
+
+  #search(argument: unknown): void {
+    ignoringErrors(() => this.#add(argument));
+    const depths = new Map([[argument, 0]]);
+    // A Map's iterator also visits what is added meanwhile, so the nearest objects come first.
+    for (const [parent, depth] of depths)
+      ignoringErrors(() => {
+        for (const field of fieldsOf(parent))
+          ignoringErrors(() => {
+            if (this.#add(field) || Object(field) !== field || depths.has(field)) return;
+            const mayEnter = depth === 0 || (depth + 1 < MAX_DEPTH && isPlainObject(field));
+            if (mayEnter && depths.size < MAX_SEARCHED_OBJECTS) depths.set(field, depth + 1);
+          });
+      });
   }
 
   #addSource(source: TransactionSource): void {
@@ -164,15 +181,23 @@ function subscribeTo({ subscribers }: DataSource): void {
   if (!subscribers.includes(SUBSCRIBER)) subscribers.push(SUBSCRIBER);
 }
 
-/** @param watch calls `end` when the transaction ends, and returns the function that stops it */
-function enclosureOf(connection: object, watch: (end: () => void) => () => void): Enclosure {
+/**
+ * If a lock ends first, the transaction is made to fail. That unlocks its rows for the next holder, even if its caller hangs.
+ * @param watch calls `end` when the transaction ends, and returns the function that stops it
+ */
+function enclosureOf(connection: SqlRunner, watch: (end: () => void) => () => void): Enclosure {
   const known = enclosures.get(connection);
   if (known !== undefined) return known;
+  // Taken before `watch` can guard the connection.
+  const unguarded = { query: connection.query.bind(connection) };
   const stop = watch(() => void enclosure.end());
-  const enclosure = new Enclosure(() => {
-    enclosures.delete(connection);
-    stop();
-  });
+  const enclosure = new Enclosure(
+    () => {
+      enclosures.delete(connection);
+      stop();
+    },
+    () => void failTransaction(unguarded),
+  );
   enclosures.set(connection, enclosure);
   return enclosure;
 }
@@ -188,5 +213,9 @@ const enclosureOfClient = (client: SqlRunner): Enclosure =>
     const messages: EventEmitter = Object(client).connection;
     const onReady = ({ status }: { readonly status: string }): void => void (status === 'I' && end());
     messages.on('readyForQuery', onReady).on('end', end);
-    return () => void messages.off('readyForQuery', onReady).off('end', end);
+    const stopGuarding = guardCommit(client, () => enclosures.get(client)?.assertHeld());
+    return () => {
+      stopGuarding();
+      messages.off('readyForQuery', onReady).off('end', end);
+    };
   });
