@@ -6,7 +6,10 @@ import { bytesOfText } from '../wire/key-text.js';
 
 export const PROBLEM_HANDLERS = {
   holdReport: {
-    needs: ({ space, names }) => names.map((name) => queueNeed('lock', space, bytesOfText(name))),
+    needs: ({ space, names, lease }) => [
+      ...names.map((name) => queueNeed('lock', space, bytesOfText(name))),
+      ...(lease === undefined ? [] : [leaseNeed(leaseId(lease))]),
+    ],
     read: ({ reports }, request) => {
       reports?.tell({ hold: { ...request, names: request.names.map(bytesOfText) } });
       return {};

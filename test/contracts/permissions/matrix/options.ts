@@ -76,7 +76,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     lease: leases,
     // Only writes use the session.
     session: ['sessionWrite', 'leaseWrite'].includes(Object(OPERATIONS)[id]?.kind) ? leases : plain(lease),
-    'depth limit offset waitMs': plain(1),
+    'depth limit limitMs offset waitMs': plain(1),
     names: [{ value: 'stored', beside: { format: 'env' } }],
     lockDelayMs: [ofCaller(60_000)],
     mode: [ofCaller('shared')],
