@@ -1,7 +1,7 @@
 // Law: the printed command, pasted into any shell, ends the problem and does nothing else.
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
-import { STALLED_LABEL } from '@latchkey/contracts';
+import { shellWord, STALLED_LABEL } from '@latchkey/contracts';
 import { connect } from '@latchkey/sdk';
 import { expect, it } from 'vitest';
 import { run } from '../../support/cli.js';
@@ -52,6 +52,13 @@ for (const [shell, flag, prelude] of SHELLS)
       expect((await listOf(cluster.url('n1'))).problems).toEqual([]);
     },
   );
+
+for (const [shell, flag, prelude] of SHELLS)
+  it(`quotes any text as one word for ${shell}`, { tags: [shell] }, () => {
+    const words = ['', ...NAMES];
+    const script = `${prelude}\nlatchkey ${words.map(shellWord).join(' ')}`;
+    expect(spawnSync(shell, [flag, '-c', script], { encoding: 'utf8' }).stdout).toBe(`${words.join('\0')}\0\n`);
+  });
 
 it.each([
   [['--encoded', 'locks', '100%'], '%25'],

@@ -6,7 +6,7 @@ export const FIXES_2_0_PROBLEMS = [
     file: 'libs/contracts/src/shell-word.ts',
     find: String.raw`/(['\\])|[^'\\]+/g`,
     replace: "/(')|[^']+/g",
-    tests: ['test/e2e/problems/commands.test.ts', '--testNamePattern=fish passes on'],
+    tests: ['test/e2e/problems/commands.test.ts', '--testNamePattern=one word for fish'],
     undoes: {
       release: '2.0.0',
       fix: 'quoted for fish',
