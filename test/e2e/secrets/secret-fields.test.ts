@@ -111,18 +111,19 @@ describe('an object with a field that is stored as a secret', () => {
     expect(await valuesOf(config)).toEqual({ db: { host: 'b', password: 'unset' }, 'db/password': 'old' });
   });
 
-  it.each([{}, { 'db/password': 'old' }])(
-    'masks a required field that has no stored value, beside %j',
-    async (secrets) => {
-      const config = await namespaceWith({}, secrets);
-      await config.setSchema('db', { required: ['password'] });
-      await config.apply([
-        { key: 'db', value: DB },
-        { key: 'db/password', value: PASSWORD, ...SECRET },
-      ]);
-      expect(await valuesOf(config)).toEqual({ db: { host: 'b', password: SECRET_MASK }, 'db/password': PASSWORD });
-    },
-  );
+  it.each([{}, { 'db/password': 'old' }])('stores no mask for a required field, beside %j', async (secrets) => {
+    const config = await namespaceWith({}, secrets);
+    await config.setSchema('db', { required: ['password'] });
+    await config.apply([
+      { key: 'db', value: DB },
+      { key: 'db/password', value: PASSWORD, ...SECRET },
+    ]);
+    expect(await valuesOf(config)).toEqual({ db: { host: 'b' }, 'db/password': PASSWORD });
+    await config.set('db', { host: 'c', password: SECRET_MASK });
+    await config.delete('db/password');
+    expect(await valuesOf(config)).toEqual({ db: { host: 'c' } });
+    await expect(config.set('db', { host: 'd' })).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+  });
 
   it('neither replaces nor shows the secret when it is rolled back', async () => {
     const config = await namespaceWith({}, {});
@@ -131,7 +132,9 @@ describe('an object with a field that is stored as a secret', () => {
       { key: 'db', value: {} },
       { key: 'db/password', value: 'new', ...SECRET },
     ]);
-    const answer = await callNode(cluster.url('n1'), 'POST', `/v1/config/${config.namespace}/db/rollback`, { revision });
+    const answer = await callNode(cluster.url('n1'), 'POST', `/v1/config/${config.namespace}/db/rollback`, {
+      revision,
+    });
     expect(answer.status).toBe(200);
     expect(await valuesOf(config)).toEqual({ db: { host: 'b' }, 'db/password': 'new' });
   });
@@ -188,6 +191,18 @@ it.each([
     expect(JSON.stringify(diff)).not.toContain(PASSWORD);
   }
   expect(JSON.stringify(await config.diff({ fromRevision, reveal: true }))).not.toContain(SECRET_MASK);
+});
+
+it.each([SECRET_MASK, '<latchkey:secret>'])('%s replaces no secret, not even from a later layer', async (mask) => {
+  const [base, layer] = [await namespaceWith({}), await namespaceWith({}, {})];
+  for (const write of [
+    () => base.set('db/password', mask, SECRET),
+    () => layer.set('db/password', mask, { force: true }),
+    () => layer.set('db', { host: 'b', password: mask }),
+  ])
+    await expect(write()).rejects.toThrow('is the mask of a secret');
+  await layer.set('filler', mask);
+  expect([await valuesOf(base), await valuesOf(layer)]).toEqual([{ 'db/password': 'old' }, { filler: mask }]);
 });
 
 it('a strict import notes that a schema keeps a map whole', async () => {

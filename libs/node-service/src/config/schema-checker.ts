@@ -2,6 +2,7 @@ import { packValues, ValidatorCache, type ConfigJobs } from '@latchkey/config/jo
 import { overBudget, WorkBudget, type SchemaProblem } from '@latchkey/config/schemas';
 import { andThen, type Scheduler, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, type SettingValue, type StateReader, type StoredSchema } from '@latchkey/state-machine';
+import { withRequiredSecrets } from '../secrets/required-secrets.js';
 import type { SecretSealer } from '../secrets/secret-sealer.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { wireError, WireError } from '../wire/wire-error.js';
@@ -93,13 +94,17 @@ export class SchemaChecker {
     firstIndex: number = 0,
   ): Steps {
     const { findings, heavy } = check;
+    let secretKeys: readonly string[] | undefined;
     for (const [position, { key, value }] of values.entries()) {
       const schemas = schemasOf(key);
       if (schemas.length === 0) continue;
       const isSecret = isSecretValue(value);
       const setting = { index: firstIndex + position, key, isSecret };
+      secretKeys ??= values.flatMap((each) => (isSecretValue(each.value) ? each.key : []));
       // A secret is validated by its plain text.
-      const plain = isSecret ? this.parts.sealer.open(key, value) : value;
+      const plain = isSecret
+        ? this.parts.sealer.open(key, value)
+        : yield* withRequiredSecrets(this.parts.reader, { key, value }, schemas, secretKeys);
       if (plain instanceof WireError) {
         const problem = { path: '', rule: 'secret', message: `cannot be validated: ${plain.message}` };
         for (const schema of schemas) findings.add(setting, schema, problem);

@@ -1,11 +1,11 @@
-import { isSameJson, SECRET_PLACEHOLDER, settingJson } from '@latchkey/config/jobs';
-import { SECRET_MASK, type ConfigNote } from '@latchkey/contracts';
+import { isSameJson, settingJson } from '@latchkey/config/jobs';
+import type { ConfigNote } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue } from '@latchkey/state-machine';
 import { firstOf, warningAbout } from '../config/planner/warning-text.js';
-import { textOfBytes } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
 import { fieldsAt, jsonBytes, mayHaveFields, parsedObject, SecretKeys, type SecretParts } from './secret-fields.js';
+import { isMaskJson, MASKS } from './secret-sealer.js';
 import { secretsSpelledLike } from './similar-names/respelled-keys.js';
 
 type Write = {
@@ -29,8 +29,6 @@ export type KeptSecrets = {
 };
 
 export const nothingKept = (): KeptSecrets => ({ rewrites: new Map(), touched: new Set(), unchanged: new Set() });
-
-const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
 
 type Context = KeptSecrets & {
   readonly reader: SecretParts['reader'];
@@ -102,7 +100,7 @@ const isSecretWrite = ({ value, secret }: Write): boolean =>
 
 /** A key that is stored in plain text stays so, because it has readers. The mask has nothing to hide, and cannot be encrypted. */
 function* isNamedLikeSecret({ reader, secrets, named }: Context, key: string, value: Uint8Array): Steps<boolean> {
-  if (secrets.valueAt(key) !== undefined || MASK_JSON.equals(value)) return false;
+  if (secrets.valueAt(key) !== undefined || isMaskJson(value)) return false;
   return (yield* secretsSpelledLike(reader, secrets.prefix, key)).some((other) => named.get(other)?.secret !== false);
 }
 
@@ -113,17 +111,6 @@ function* isNamedLikeSecret({ reader, secrets, named }: Context, key: string, va
 function isStandIn({ named, secrets }: Context, key: string, field: unknown): boolean {
   const value = named.get(key)?.value ?? null;
   return value !== null && !isSecretValue(value) && !secrets.isStored(key) && !isSameJson(field, settingJson(value));
-}
-
-/** The fields that the schemas require, at any depth. */
-function requiredNames(schemas: readonly { readonly schema: string }[]): ReadonlySet<unknown> {
-  const names = new Set<unknown>();
-  for (const { schema } of schemas)
-    JSON.parse(textOfBytes(schema), (keyword, value: unknown) => {
-      if (keyword === 'required' && Array.isArray(value)) for (const name of value) names.add(name);
-      return value;
-    });
-  return names;
 }
 
 /** Takes the fields of secrets out of an object. */
@@ -143,9 +130,8 @@ function separateFields(context: Context, write: Rewrite, below: ReadonlySet<str
       !isStandIn(context, key, holder[name]) &&
       !isSameJson(holder[name], stored.get(key)),
   );
-  const required = requiredNames(fields.length === 0 ? [] : schemas);
   for (const { key, holder, name } of fields) {
-    const isMask = holder[name] === SECRET_MASK || holder[name] === SECRET_PLACEHOLDER;
+    const isMask = MASKS.has(holder[name]);
     const isGiven = (named.get(key)?.value ?? null) !== null;
     const remains = secrets.isStored(key) && !named.has(key);
     if (remains && named.get(write.key)?.ifRevision === 0) unchanged.add(key);
@@ -155,7 +141,6 @@ function separateFields(context: Context, write: Rewrite, below: ReadonlySet<str
     }
     // The schema may require the field.
     if (schemas.length > 0 && stored.has(key)) holder[name] = stored.get(key);
-    else if (required.has(name) && typeof holder[name] === 'string') holder[name] = SECRET_MASK;
     else Reflect.deleteProperty(holder, name);
   }
   if (fields.length > 0) rewrites.set(write.key, { key: write.key, value: jsonBytes(object) });

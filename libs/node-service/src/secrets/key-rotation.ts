@@ -13,7 +13,7 @@ import { currentKeys, keysWithHistory } from '../kv/pages.js';
 import type { Standbys } from '../standby/standbys.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { whyKeyIsMissing } from './key-agreement.js';
-import { keyIdOf, settingPath } from './secret-sealer.js';
+import { isMaskJson, keyIdOf, settingPath } from './secret-sealer.js';
 
 /** How the history's comment on a re-encrypted version starts. */
 export const REENCRYPTION_COMMENT = 're-encrypted with key ';
@@ -101,6 +101,7 @@ function* nextBatch({ reader, sealer }: ConfigParts, activeKeyId: string): Steps
     if (writes.length === MAX_BATCH_SECRETS || byteCount > MAX_BATCH_BYTES) return { writes, more: true, skipped };
     const plain = sealer.open(key, record.value);
     if (plain instanceof WireError) skipped.push(plain.message);
+    else if (isMaskJson(plain)) skipped.push(`${settingPath(key)} holds only a mask; set or delete it`);
     else if (record.leaseId !== null) skipped.push(`${settingPath(key)} is attached to a lease`);
     else {
       const value = sealer.seal(key, plain);

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { SECRET_PLACEHOLDER } from '@latchkey/config/jobs';
 import { SECRET_MASK } from '@latchkey/contracts';
 import { CONFIG_PREFIX, isSecretValue, SECRET_MARKER, type KeyRecord } from '@latchkey/state-machine';
 import type { SecretCipher } from '../ports/secret-cipher.js';
@@ -8,7 +9,11 @@ import { wireError, type WireError } from '../wire/wire-error.js';
 import { whyKeyIsMissing } from './key-agreement.js';
 
 const MAX_KEY_ID_CHARACTERS = 32;
-const MASK_JSON = Buffer.from(JSON.stringify(SECRET_MASK));
+
+/** What lists and exports show in place of a secret. */
+export const MASKS: ReadonlySet<unknown> = new Set([SECRET_MASK, SECRET_PLACEHOLDER]);
+export const MASKS_JSON: readonly Buffer[] = Array.from(MASKS, (mask) => Buffer.from(JSON.stringify(mask)));
+export const isMaskJson = (value: Uint8Array): boolean => MASKS_JSON.some((mask) => mask.equals(value));
 
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 const headerOf = (keyId: string): string => `${SECRET_MARKER}${keyId}:`;
@@ -55,10 +60,10 @@ export class SecretSealer {
 
   /** @throws WireError if the node has no key or the wrong one, or a client writes back the mask that it read */
   seal(key: string, plain: Uint8Array, requestId?: string): Uint8Array {
-    if (MASK_JSON.equals(plain))
+    if (isMaskJson(plain))
       throw wireError(
         'INVALID_ARGUMENT',
-        `${settingPath(key)}: ${SECRET_MASK} is the mask of a secret, not its value`,
+        `${settingPath(key)}: ${String(JSON.parse(textOf(plain)))} is the mask of a secret, not its value`,
         { field: 'value' },
       );
     this.refuseToSplitKeys();

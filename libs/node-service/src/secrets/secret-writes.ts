@@ -16,6 +16,7 @@ import {
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingPath, type SecretSealer } from './secret-sealer.js';
 import { textOfBytes } from '../wire/key-text.js';
+import { refuseCopiedMasks } from './copied-masks.js';
 import { keepSecrets, refuseTouched } from './keep-secrets.js';
 import { withSecretPuts } from './secret-puts.js';
 
@@ -64,6 +65,7 @@ export class SecretWrites {
       const kept = yield* this.withSecretsKept(command, origin);
       if (kept !== command) checkSize(kept);
       const sealed = isChangeCommand(kept) ? yield* this.sealed(kept, origin) : kept;
+      yield* refuseCopiedMasks(this.reader, settingValuesOf(sealed));
       const secret = overwrittenSecret(this.reader, sealed);
       return secret === null ? sealed : overwriteError(sealed, secret);
     } catch (error) {
