@@ -256,3 +256,10 @@ it('a check that is stored but not applied fails when the caller waits for that'
   const check = await fleet.roll(3, { stages: [] });
   await expect(fleet.finish(check.done({ applied: true }))).rejects.toMatchObject({ problem: 'rejected' });
 });
+
+it('the deletion of a section says that its keys remain', async () => {
+  const fleet = await Fleet.start();
+  await fleet.set(5);
+  const { warnings } = await fleet.finish(fleet.config.delete('limits', { comment: 'tidy' }));
+  expect(warnings).toMatchObject([{ message: 'keys below limits remain (limits/max); delete each by its own key' }]);
+});

@@ -154,6 +154,8 @@ describe('a write without effect', () => {
 
 it.each([
   ['on: true', 'on: no', 'yaml'],
+  ['on: true', '{"on": "false"}', 'json'],
+  ['on: true', 'ON=flase', 'env'],
   ['on: true', 'on: false,', 'yaml'],
   ['on: true', 'on: flase', 'yaml'],
   ['on: true', 'on: disabled', 'yaml'],

@@ -138,12 +138,12 @@ function* shadowWarnings(
   // A layer is meant to override. That matters only for a value that changes.
   const layers = yield* shadowsOfLayers(scene, writes);
   const causes = below.causes.size === 0 ? '' : ` (${firstOf(below.causes)})`;
+  const deletes = writes.length > 0 && writes.every(({ value }) => value === null);
   return [
-    ...warningAbout(
-      'SHADOWED',
-      [...below.keys],
-      (named) =>
-        `keys below ${named} override it${causes}; delete them, or replace them: set has the option replace, and import has depth and prune`,
+    ...warningAbout('SHADOWED', [...below.keys], (named) =>
+      deletes
+        ? `keys below ${named} remain${causes}; delete each by its own key`
+        : `keys below ${named} override it${causes}; delete them, or replace them: set has the option replace, and import has depth and prune`,
     ),
     ...warningAbout(
       'SHADOWED',

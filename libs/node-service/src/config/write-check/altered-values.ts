@@ -23,9 +23,7 @@ export function alteredValues(reader: StateReader, layers: Layers, may: Guard['m
         return [problemOf(name, 'a number would replace a version; put it in quotes')];
       if (value?.[0] !== QUOTE || value.length > MAX_WORD_BYTES) continue;
       const word = parsed(value);
-      // Those can be text only on purpose.
-      if (typeof word !== 'string' || word === 'true' || word === 'false' || alteredText(word, word, true) === null)
-        continue;
+      if (typeof word !== 'string' || alteredText(word, word, true) === null) continue;
       if (!mayRead(prefix + name)) continue;
       const problem = alteredText(word, word, heldAt(reader, prefix, name));
       if (problem !== null) return [problemOf(name, `${word} ${problem}`)];
