@@ -84,7 +84,11 @@ export class NodeEvents implements ReplicaObserver {
 
   rejoining(reason: RejoinReason | null): void {
     if (reason === null) this.logger.info('rejoin complete');
-    else this.logger.error('discarding local state and rejoining as a learner', { reason });
+    else
+      this.logger.error(
+        'discarding local state and rejoining as a learner, once a leader allows it. Nothing is deleted before that; a cluster of one node needs a restore',
+        { reason },
+      );
   }
 
   /** Passes on every mismatch, so that each is counted. The replica itself warns only now and then. */

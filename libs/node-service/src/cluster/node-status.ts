@@ -117,7 +117,10 @@ export class NodeStatus {
     if (phase === 'rejoining' && rejoining !== null) {
       if (this.processes && rejoining === 'corrupt')
         return `${REJOIN_REASONS[rejoining]}, and no other node has a copy; restore a backup`;
-      return `${REJOIN_REASONS[rejoining]}: waiting for the leader to let it rejoin with an empty store`;
+      const waiting = `${REJOIN_REASONS[rejoining]}: waiting for the leader to let it rejoin with an empty store`;
+      return status.connectedPeers.length > 0
+        ? waiting
+        : `${waiting}. No other node is connected; if it is the only one, restore a backup, or a copy into an empty directory or database`;
     }
     if (status.isRestoring) return LOADING;
     const tooOld = this.node.floor.problem();
