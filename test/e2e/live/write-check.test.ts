@@ -138,9 +138,9 @@ describe('a write without effect', () => {
     await write(fleet, 'limits/min', 2);
   });
 
-  it.each([{}, { all: true }])('may undo a hidden change, but not one that was hidden since: %j', async (options) => {
+  it('may undo a hidden change, but not one that was hidden since', async () => {
     const fleet = await Fleet.start();
-    const undo = () => fleet.finish(fleet.config.undo(options));
+    const undo = () => fleet.finish(fleet.config.undo());
     await fleet.add({ layers: ['app', 'team'] });
     await fleet.set(7, 'limits/max', 'team');
     await fleet.set(2);

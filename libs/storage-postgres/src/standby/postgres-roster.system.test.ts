@@ -67,7 +67,8 @@ describe('the roster on Postgres', { tags: ['postgres'] }, () => {
     const [a, b] = [join(url, 'a'), join(meter.databaseUrl, 'b')];
     const isStale = async () => {
       await b.roster.beat({ ...b.entry, hasReachedOwner: true });
-      return (await a.roster.beat({ ...a.entry, hasReachedOwner: true, state: 'active' }, asks)).processes[1]?.isLoginStale;
+      return (await a.roster.beat({ ...a.entry, hasReachedOwner: true, state: 'active' }, asks)).processes[1]
+        ?.isLoginStale;
     };
     expect(await isStale()).toBe(false);
     await a.roster.claim(a.id, null);

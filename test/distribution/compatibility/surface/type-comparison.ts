@@ -62,7 +62,9 @@ export class TypeComparison {
         const results = current.map((candidate) => this.breaks(member, candidate, direction));
         if (results.some((result) => result.length === 0)) return [];
         const detailed = results.filter((result) => !result[0]?.startsWith(':'));
-        return shortest(detailed) ?? [`: no longer includes ${this.checker.typeToString(member)}`];
+        // A class with many changes is still nearer to itself than to another member.
+        const own = results.find((_, at) => member.isClass() && current[at]?.getSymbol()?.name === member.symbol.name);
+        return own ?? shortest(detailed) ?? [`: no longer includes ${this.checker.typeToString(member)}`];
       });
     if (lost.length > 0 || direction !== 'output') return lost;
     // A result may gain codes and variants, but no value of another kind, such as null.

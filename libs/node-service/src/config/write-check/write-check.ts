@@ -113,7 +113,11 @@ export class WriteCheck {
       const parts = all.map((each) => intendedWrites(reader, [each]));
       const terms = { proposal, may, deadlineMs, isAsked: false, mayBeHidden: true };
       if (sizeOf(joint) === parts.reduce((sum, each) => sum + sizeOf(each), 0) && !(await this.judge(joint, terms)))
-        return Promise.all(commands.map(async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), may, undoneRevisionOf(each))));
+        return Promise.all(
+          commands.map(
+            async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), may, undoneRevisionOf(each)),
+          ),
+        );
     }
     return Promise.all(
       commands.map(
@@ -150,7 +154,9 @@ export class WriteCheck {
 
   private async judgeEffect(layers: Layers, may: Guard['may'], undoneRevision: number): Promise<WireError | null> {
     const { reader, clock } = this.parts;
-    const hidden = await schedulerOf(clock).share(hiddenWrites({ reader, layers, may, undoneRevision }, this.viewsOf(layers)));
+    const hidden = await schedulerOf(clock).share(
+      hiddenWrites({ reader, layers, may, undoneRevision }, this.viewsOf(layers)),
+    );
     return hidden.length > 0 ? refusalOf(hidden) : null;
   }
 
