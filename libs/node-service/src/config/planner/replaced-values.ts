@@ -3,7 +3,7 @@ import type { Steps } from '@latchkey/scheduler';
 import { key as toKey } from '@latchkey/state-machine';
 import type { RunCall } from '../../requests/handler.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { settingKey } from '../config-command.js';
+import { commentOf, settingKey } from '../config-command.js';
 import type { ConfigParts } from '../config-parts.js';
 import { warningAbout } from './warning-text.js';
 
@@ -34,7 +34,7 @@ export function* replacedNotes(
     if (version === undefined) continue;
     const [author, comment] = [textOfBytes(version.author), textOfBytes(version.comment)];
     // Without names, only a comment tells that a person had a reason.
-    const isOwn = author === own && (own !== '' || comment === '' || comment === request.comment);
+    const isOwn = author === own && (own !== '' || comment === '' || comment === commentOf(request));
     if (isOwn) continue;
     const origin = `${author || 'an unnamed author'}${comment && ` (${JSON.stringify(comment)})`}`;
     if (byOrigin.get(origin)?.push(key) === undefined && byOrigin.size < MAX_NOTES) byOrigin.set(origin, [key]);
