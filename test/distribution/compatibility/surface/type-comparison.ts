@@ -62,9 +62,7 @@ export class TypeComparison {
         const results = current.map((candidate) => this.breaks(member, candidate, direction));
         if (results.some((result) => result.length === 0)) return [];
         const detailed = results.filter((result) => !result[0]?.startsWith(':'));
-        // A class with many changes is still nearer to itself than to another member.
-        const own = results.find((_, at) => member.isClass() && current[at]?.getSymbol()?.name === member.symbol.name);
-        return own ?? shortest(detailed) ?? [`: no longer includes ${this.checker.typeToString(member)}`];
+        return nearest(detailed) ?? [`: no longer includes ${this.checker.typeToString(member)}`];
       });
     if (lost.length > 0 || direction !== 'output') return lost;
     // A result may gain codes and variants, but no value of another kind, such as null.
@@ -178,6 +176,11 @@ const isRequired = (property?: ts.Symbol): boolean =>
 const under = (path: string, breaks: readonly string[]): string[] => breaks.map((problem) => path + problem);
 const shortest = (results: readonly string[][]): string[] | undefined =>
   results.toSorted((a, b) => a.length - b.length)[0];
+/** Many breaks below one property leave a type nearer to its successor than to another member of its union. */
+const nearest = (results: readonly string[][]): string[] | undefined =>
+  results.toSorted((a, b) => changedPropertyCount(a) - changedPropertyCount(b) || a.length - b.length)[0];
+const changedPropertyCount = (breaks: readonly string[]): number =>
+  new Set(breaks.map((problem) => /^\.?\w*/.exec(problem)?.[0])).size;
 
 function requiredCount({ parameters }: ts.Signature): number {
   return parameters.filter(
