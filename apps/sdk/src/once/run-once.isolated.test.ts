@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { expect, expectTypeOf, it, vi } from 'vitest';
 import { whenAborted } from '../waiting/races.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';

@@ -20,6 +20,7 @@ export {
   hiddenSettings,
   isFolder,
   isOverwritten,
+  isSlipOf,
   keysAbove,
   MergedLayers,
   SecretNames,

@@ -1,4 +1,4 @@
-import { keysAbove } from '@latchkey/config/rules';
+import { keysAbove } from '@latchkey/config/jobs';
 import type { RequestOf, ResultOf } from '@latchkey/contracts';
 import {
   key,

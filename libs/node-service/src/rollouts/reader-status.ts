@@ -1,4 +1,5 @@
 import type { ReaderStatus, RequestOf, ResultOf } from '@latchkey/contracts';
+import type { Clock } from '@latchkey/replica';
 import { eachInSteps, sortInSteps, type Steps } from '@latchkey/scheduler';
 import {
   folderOf,
@@ -13,17 +14,25 @@ import {
 import type { Guard } from '../auth/principal.js';
 import { settingKey } from '../config/config-command.js';
 import { currentKeys, keysWithHistory } from '../kv/pages.js';
-import type { HandlerParts } from '../requests/handler.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
+import type { ReturningReaders } from './returning-readers.js';
+import type { RollCall } from './roll-call.js';
 import { shownReason } from './shown-reason.js';
 import { describedSession, namespaceOfPrefix } from './wire-rollout.js';
 
 export const MAX_LISTED_READERS = 10_000;
 
+type StatusParts = {
+  readonly reader: StateReader;
+  readonly clock: Clock;
+  readonly rollCall: RollCall;
+  readonly returning: ReturningReaders;
+};
+
 /** Compares each reader's report with the last write to its settings. Nothing is kept for this, so that writes pay nothing. @throws WireError */
 export function* configStatus(
-  { reader, clock, rollCall, returning }: HandlerParts,
+  { reader, clock, rollCall, returning }: StatusParts,
   request: RequestOf<'configStatus'>,
   may: Guard['may'],
 ): Steps<ResultOf<'configStatus'>> {

@@ -1,4 +1,5 @@
 // All syncs without a source share one, so only their authors tell two folders apart.
+import type { SyncContext, SyncFile } from '@latchkey/contracts';
 import { prefixRange } from '@latchkey/state-machine';
 import type { RunCall } from '../../requests/handler.js';
 import { textOfBytes } from '../../wire/key-text.js';
@@ -7,7 +8,10 @@ import { settingKey } from '../config-command.js';
 import type { ConfigParts } from '../config-parts.js';
 import { authorOf } from '../planner/replaced-values.js';
 import { firstOf } from '../planner/warning-text.js';
-import type { Compared } from './compare-file.js';
+import type { Sides } from './key-values.js';
+import type { Comparison } from './three-way.js';
+
+type Compared = Pick<Sides, 'own' | 'file'> & Pick<Comparison, 'changes'> & { readonly request: SyncFile & SyncContext };
 
 /** Whether an author is another than the caller, and shares the unnamed source with it. */
 export function otherAuthors(

@@ -1,5 +1,5 @@
 // Finds the writes that no running reader would see.
-import { isFolder, keysAbove } from '@latchkey/config/rules';
+import { isFolder, keysAbove } from '@latchkey/config/jobs';
 import { SECRET_MASK, type ConfigWarning } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import {

@@ -1,5 +1,5 @@
 // Finds the written keys that no running reader uses, and that look like one which they do.
-import { isSlipOf, keysAbove } from '@latchkey/config/rules';
+import { isSlipOf, keysAbove } from '@latchkey/config/jobs';
 import type { ConfigWarning } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { ChangedNames, folderOf, namesOf, prefixRange, type Reader, type StateReader } from '@latchkey/state-machine';
