@@ -1,4 +1,4 @@
-import { inProcessJobs, ValidatorCache, type ConfigJobs } from '@latchkey/config/jobs';
+import type { ConfigJobs } from '@latchkey/config/jobs';
 import { schedulerOf } from '@latchkey/scheduler';
 import { answerQuestion, LeaseClient, Lessor, MAX_GATHER_MS, remainingMsOf } from './lessor/index.js';
 import { createReplica, type Clock, type PeerTransport, type StoreWitness } from '@latchkey/replica';
@@ -11,11 +11,7 @@ import { NodeEvents } from './cluster/node-events.js';
 import { NodeStatus } from './cluster/node-status.js';
 import { HeldReports } from './cluster/held-reports.js';
 import { Proposer } from './cluster/proposer.js';
-import { SchemaChecker } from './config/schema-checker.js';
-import { SessionOrder } from './config/session-order.js';
-import { auditForce } from './config/write-check/audit-force.js';
-import { WriteCheck } from './config/write-check/write-check.js';
-import { ValidatingProposer } from './config/validating-proposer.js';
+import { attachConfig } from './config/attach-config.js';
 import { EarlyRenewals } from './early-renewals/early-renewals.js';
 import { LoadGate } from './early-renewals/load-gate.js';
 import { ShortTail } from './early-renewals/short-tail.js';
@@ -42,17 +38,13 @@ import { RequestExecutor, type ExecutorParts } from './requests/request-executor
 import { WatchHub } from './watch/watch-hub.js';
 import { WatchOpener } from './watch/watch-opener.js';
 import { EvictionWatches } from './locks/eviction-watches.js';
-import { ActiveKeyCheck } from './secrets/active-key-check.js';
-import { AesGcmCipher } from './secrets/aes-gcm-cipher.js';
-import { SecretSealer } from './secrets/secret-sealer.js';
 import { concealed } from './secrets/past-secrets.js';
-import { SecretWrites } from './secrets/secret-writes.js';
 import { CLUSTER_IDENTITY } from '@latchkey/state-machine';
 import type { AccessControl } from './auth/access-control.js';
 import { attachAccess } from './auth/attach-access.js';
 import { AuthAdministration } from './auth/auth-administration.js';
 import { ANONYMOUS, type Principal } from './auth/principal.js';
-import { attachPlans, attachRollouts, type AttachedRollouts } from './rollouts/attach-rollouts.js';
+import { attachRollouts } from './rollouts/attach-rollouts.js';
 import { excuseNewcomers } from './rollouts/departed-newcomers.js';
 import { HoldWatches } from './locks/hold-watches.js';
 
@@ -132,7 +124,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const problems = new ProblemFinder(node, clock, locks, options.longHolds);
   attachCompactor(core);
   const { watches: rollouts, ...asking } = attachRollouts(core, attachLessor(core), { nodeId: options.nodeId, random });
-  const settings = configParts(core, past, parts, asking);
+  const settings = attachConfig(core, past, parts, asking);
   const watchHub = attachWatchHub(core, settings.config);
 
   const { identityLimits = DEFAULT_IDENTITY_LIMITS } = options;
@@ -220,62 +212,6 @@ function attachReports(
     health,
     safeStop: new SafeStop({ node, health, clock, logger }),
     processStop: processes && new ProcessStop({ health: processes, isStoreCorrupt, clock, logger }),
-  };
-}
-
-function configParts(
-  core: Core,
-  past: PastValues,
-  { random, configJobs: jobs = inProcessJobs(new ValidatorCache()) }: NodeServiceParts,
-  asking: Pick<AttachedRollouts, 'questions' | 'returning'>,
-): Pick<ExecutorParts, 'proposer' | 'config' | 'readBarrier'> {
-  const { node, clock, options: limits } = core;
-  const { reader } = node.state;
-  const readBarrier = (): Promise<unknown> => node.serving.readBarrier();
-  const sealer = new SecretSealer(
-    new AesGcmCipher(limits.encryptionKeys ?? new Map(), random),
-    limits.nodeId,
-    limits.standbys,
-    new ActiveKeyCheck({ reader, peers: node.peers, connectedPeers: () => node.replica.status().connectedPeers }),
-  );
-  const checker = new SchemaChecker({ reader, sealer, jobs, scheduler: schedulerOf(clock) });
-  const secrets = new SecretWrites(sealer, reader, readBarrier, schedulerOf(clock));
-  const order = new SessionOrder(clock);
-  const writeCheck = new WriteCheck({
-    ...asking,
-    reader,
-    clock,
-    readBarrier,
-    isBehind: () => {
-      const { role, appliedIndex, lastLogIndex } = node.replica.status();
-      return role !== 'leader' && appliedIndex < lastLogIndex;
-    },
-    mayOf: ({ credential = '' }) => core.access.guard({ credential }, []).may,
-  });
-  const proposer = new ValidatingProposer({
-    proposer: core.proposer,
-    reader,
-    checker,
-    secrets,
-    order,
-    writeCheck,
-    auditForce: (command, origin, written) => auditForce({ ...core, reader }, command, { ...origin, written }),
-  });
-  return {
-    proposer,
-    readBarrier,
-    config: {
-      reader,
-      past,
-      proposer,
-      checker,
-      sealer,
-      jobs,
-      limits,
-      clock,
-      plans: attachPlans(core),
-      running: { count: 0 },
-    },
   };
 }
 

@@ -1,6 +1,7 @@
 import type { ClientCore } from '../client-core.js';
 import { callJob } from '../jobs/call-job.js';
-import { isCausedBy, logError, maskOf } from '../jobs/failures.js';
+import { isCausedBy } from '../errors/thrown-values.js';
+import { logError, maskOf } from '../jobs/failures.js';
 import { logTo } from '../jobs/job-logger.js';
 import { isOutage } from '../jobs/problems.js';
 import { callFunction } from '../locks/call-chain.js';

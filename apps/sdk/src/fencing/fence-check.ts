@@ -1,6 +1,6 @@
 import { brandError } from '../errors/error-brand.js';
 import { LatchkeyError, LockHeldError } from '../errors/latchkey-error.js';
-import type { TokenHold } from '../locks/token-holds.js';
+import type { TokenHold } from './token-holds.js';
 import type { Connection } from './connections.js';
 import { hasSqlState } from './error-chain.js';
 import { mayLimitWait, rowWaitSql } from './row-wait.js';

@@ -1,4 +1,4 @@
-import { holdOfToken } from '../locks/token-holds.js';
+import { holdOfToken } from './token-holds.js';
 import { checked, KEY_PART, refuseOptions, type Rule } from '../options/option-checks.js';
 import { connectionSource, type FencedClient } from './connections.js';
 import { CHECKED_HOLDS, raiseFence, type Fence } from './fence-check.js';

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { holdOfToken } from '../locks/token-holds.js';
+import { holdOfToken } from './token-holds.js';
 import { errorChain, hasSqlState } from './error-chain.js';
 import { CHECKED_HOLDS, raiseFenceSql, StaleFencingTokenError, type Fence } from './fence-check.js';
 import { rowWaitSql } from './row-wait.js';

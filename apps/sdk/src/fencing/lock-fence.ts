@@ -1,6 +1,6 @@
 // The `fence` option of a lock.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import type { TokenHold } from '../locks/token-holds.js';
+import type { TokenHold } from './token-holds.js';
 import { optional, refuseOptions, type Rule } from '../options/option-checks.js';
 import { isDatabase } from './connections.js';
 import { OWN_TRANSACTION, runFenced, type Write } from './fenced-transaction.js';

@@ -1,5 +1,5 @@
 // Bounds the wait for a fence's row, which a hung transaction of an earlier holder can keep for ever.
-import type { TokenHold } from '../locks/token-holds.js';
+import type { TokenHold } from './token-holds.js';
 import type { Connection } from './connections.js';
 import { selectText } from './sql-runner.js';
 

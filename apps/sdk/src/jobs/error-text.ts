@@ -1,3 +1,4 @@
+import { fieldOf, orUndefined } from '../errors/thrown-values.js';
 import { LatchkeyError } from '../errors/latchkey-error.js';
 import { redacted } from './redaction.js';
 
@@ -63,17 +64,6 @@ function describeForOthers({ value, isWrapped }: Cause): Description {
   const isOfSocket = SOCKET_CALLS.some((call) => call === fieldOf(value, 'syscall'));
   return describe(value, isWrapped && !isOfSocket ? () => '' : String);
 }
-
-/** Getters, proxies and `toString` can all throw. */
-export function orUndefined<Value>(read: () => Value): Value | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
-}
-
-export const fieldOf = (value: unknown, name: string): unknown => orUndefined(() => Object(value)[name]);
 
 const isObject = (value: unknown): value is object => Object(value) === value;
 const isText = (value: unknown): value is string => typeof value === 'string' && value !== '';

@@ -2,7 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ClientCore } from '../client-core.js';
 import { RevealedSecrets } from '../config/secrets/revealed-secrets.js';
-import { isCausedBy, logError, maskOf, storedError } from './failures.js';
+import { isCausedBy } from '../errors/thrown-values.js';
+import { logError, maskOf, storedError } from './failures.js';
 
 /** Occurs in secrets, and in no other text of these tests. */
 const MARK = 'Ж';

@@ -1,6 +1,7 @@
 import { SECRET_MASK } from '@latchkey/contracts';
 import type { ClientCore } from '../client-core.js';
-import { errorText, fieldOf, MAX_MESSAGE_CHARACTERS, orUndefined, shortErrorText, type Mask } from './error-text.js';
+import { orUndefined } from '../errors/thrown-values.js';
+import { errorText, MAX_MESSAGE_CHARACTERS, shortErrorText, type Mask } from './error-text.js';
 import type { JobLog } from './job-logger.js';
 import { redacted } from './redaction.js';
 
@@ -29,11 +30,6 @@ export function storedError(core: ClientCore, error: unknown): string {
   );
   return `${name || 'Error'} (see the instance's log; the message could quote a secret)`;
 }
-
-/** Whether the error is only how a function stopped when its signal aborted. */
-export const isCausedBy = (signal: AbortSignal, error: unknown): boolean =>
-  signal.aborted &&
-  (error === signal.reason || ['AbortError', 'CanceledError'].some((name) => name === fieldOf(error, 'name')));
 
 /** A stack repeats the message. Its frames stay as they are, because `file://` and `@scope` would look like a password. */
 function stackOf(error: unknown): string | undefined {

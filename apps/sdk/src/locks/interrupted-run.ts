@@ -1,6 +1,6 @@
 // How a `run` ends if its signal aborted before its function did.
 import { LatchkeyError } from '../errors/latchkey-error.js';
-import { isCausedBy } from '../jobs/failures.js';
+import { isCausedBy } from '../errors/thrown-values.js';
 import type { HoldLimit } from './hold-limit.js';
 
 /**

@@ -20,7 +20,8 @@ import { acquireRequest, releaseRequest, type EntryTarget, type EntryRequest } f
 import { EvictionWatch } from './eviction-watch.js';
 import { LockDiagnostics } from './lock-diagnostics.js';
 import { lockHeldError } from './lock-held.js';
-import { registerHolds } from './token-holds.js';
+import { registerHolds } from '../fencing/token-holds.js';
+import { enclosingHolds } from './enclosing-holds.js';
 import { CLEAN_REFUSALS, isGoneAnyway, UnsettledEntry } from './queue-failures.js';
 import { nextSession } from './next-session.js';
 
@@ -69,7 +70,7 @@ export class QueueClient {
 
   constructor(private readonly parts: QueueClientParts) {
     this.work = parts.work;
-    registerHolds(this.#held);
+    registerHolds(this.#held, enclosingHolds);
     this.waits = new LockWaits(parts.work, parts.sleeps);
     this.reports = new HoldReports(parts);
     this.#localWaits = new LocalWaitReports(parts);

@@ -5,7 +5,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { RequestPort } from '../../requests/request-port.js';
 import type { LeaseGranter } from '../../session/lease-granter.js';
 import type { EntryRequest } from '../entry-request.js';
-import { registerHolds } from '../token-holds.js';
+import { registerHolds } from '../../fencing/token-holds.js';
 import { HoldAttempts } from './hold-attempts.js';
 import { HoldRequests, type HoldTime } from './hold-requests.js';
 import { HoldState, type HoldFacts, type HoldParts } from './hold-state.js';

@@ -4,7 +4,7 @@ import { CORES } from '../../client-internals.js';
 import type { Leadership } from '../../elections/leadership.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { checkQueueAccess } from '../../jobs/access.js';
-import { isCausedBy } from '../../jobs/failures.js';
+import { isCausedBy } from '../../errors/thrown-values.js';
 import { callFunction } from '../../locks/call-chain.js';
 import { RETRY_DELAY_MS } from '../../waiting/backoff.js';
 import { watchProgress } from '../../waiting/progress.js';

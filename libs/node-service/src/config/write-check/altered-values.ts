@@ -1,6 +1,6 @@
 import { alteredText, type ConfigWarning } from '@latchkey/contracts';
 import { isSecretValue, key as toKey, singleKey, type StateReader } from '@latchkey/state-machine';
-import { isFolder } from '@latchkey/config/rules';
+import { isFolder } from '@latchkey/config/jobs';
 import type { Guard } from '../../auth/principal.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { parsed } from '../planner/shadows.js';

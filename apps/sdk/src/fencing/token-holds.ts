@@ -1,6 +1,4 @@
 // Finds the hold that a fencing token belongs to, so that a fenced transaction can end with it.
-import { enclosingFrames } from './call-chain.js';
-import { HeldEntry } from './held-entry.js';
 
 /** A hold of any kind: of a lock, a timed lock, a leadership or a partition. */
 export type TokenHold = {
@@ -14,24 +12,27 @@ export type TokenHold = {
 
 type Source = Iterable<TokenHold> | Map<string, TokenHold>;
 
-const sources = new Set<WeakRef<Source>>();
+/** The holds whose functions enclose the caller, even if they have ended. The innermost is last. */
+type Enclosing = () => readonly TokenHold[];
+
+const sources = new Map<WeakRef<Source>, Enclosing | undefined>();
 
 const holdsOf = (source: Source): TokenHold[] => [...(source instanceof Map ? source.values() : source)];
 
 /** Makes a client's holds known for as long as it keeps `source`. */
-export function registerHolds(source: Source): void {
-  for (const each of sources) if (each.deref() === undefined) sources.delete(each);
-  sources.add(new WeakRef(source));
+export function registerHolds(source: Source, enclosing?: Enclosing): void {
+  for (const each of sources.keys()) if (each.deref() === undefined) sources.delete(each);
+  sources.set(new WeakRef(source), enclosing);
 }
 
 /** Undefined if the token is not of this process, or its hold has ended and the caller is outside that hold's function. */
 export function holdOfToken(token: unknown, resource: string): TokenHold | undefined {
   const hasToken = (hold: TokenHold): boolean => hold.fencingToken === Number(token);
-  for (const { work } of enclosingFrames().toReversed()) {
-    const { hold } = work.facts;
-    if (hold instanceof HeldEntry && hasToken(hold)) return hold;
+  for (const enclosing of new Set(sources.values())) {
+    const hold = enclosing?.().findLast(hasToken);
+    if (hold !== undefined) return hold;
   }
-  const found = [...sources].flatMap((source) => holdsOf(source.deref() ?? []).filter(hasToken));
+  const found = [...sources.keys()].flatMap((source) => holdsOf(source.deref() ?? []).filter(hasToken));
   // Two clusters can give the same token.
   return found.length === 1 ? found[0] : found.find(({ name }) => name === resource);
 }
