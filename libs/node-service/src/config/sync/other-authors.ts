@@ -11,7 +11,8 @@ import { firstOf } from '../planner/warning-text.js';
 import type { Sides } from './key-values.js';
 import type { Comparison } from './three-way.js';
 
-type Compared = Pick<Sides, 'own' | 'file'> & Pick<Comparison, 'changes'> & { readonly request: SyncFile & SyncContext };
+type Compared = Pick<Sides, 'own' | 'file'> &
+  Pick<Comparison, 'changes'> & { readonly request: SyncFile & SyncContext };
 
 /** Whether an author is another than the caller, and shares the unnamed source with it. */
 export function otherAuthors(
