@@ -4,7 +4,7 @@ import { readSnapshot } from '../kv/range-reader.js';
 import { toJsonBytes } from '../kv/text-codec.js';
 import type { EntryRequest } from '../locks/entry-request.js';
 import { checked, DURATION, KEY_PART, optionCheck, REQUIRED_FUNCTION, SIGNAL } from '../options/option-checks.js';
-import { PROGRESS_TIMEOUT } from '../waiting/progress.js';
+import { PROGRESS_TIMEOUT } from '../jobs/progress.js';
 import type { WatchStream } from '../watch/watch-stream.js';
 import { CandidateInstances } from './candidate-instances.js';
 import type { Leader } from './election-observer.js';

@@ -8,7 +8,7 @@ import { callFunction } from '../locks/call-chain.js';
 import type { EntryRequest } from '../locks/entry-request.js';
 import type { HeldEntry } from '../locks/held-entry.js';
 import { RETRY_DELAY_MS } from '../waiting/backoff.js';
-import { watchProgress } from '../waiting/progress.js';
+import { watchProgress } from '../jobs/progress.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
 import { Leadership, type RunLeadership } from './leadership.js';
 

@@ -1,6 +1,6 @@
 // The path of `fencedWrite`: take a connection, begin, check the fence, call, commit.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { refuseLazy } from '../jobs/call-job.js';
+import { refuseLazy } from '../waiting/lazy-results.js';
 import type { TokenHold } from './token-holds.js';
 import { unlessAborted } from '../waiting/races.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';

@@ -4,7 +4,7 @@ import { hasCode, InvalidArgumentError } from '../errors/latchkey-error.js';
 import { NO_FENCE, type LockFence, type FencedTransaction } from '../fencing/lock-fence.js';
 import type { PoolWait } from '../fencing/pool-wait.js';
 import type { SqlRunner } from '../fencing/sql-runner.js';
-import { refuseLazy } from '../jobs/call-job.js';
+import { refuseLazy } from '../waiting/lazy-results.js';
 import {
   adviceFor,
   checked,

@@ -4,7 +4,7 @@ import type { JobLogger } from '../jobs/job-logger.js';
 import { stringifyExactly } from '../kv/exact-json.js';
 import { kindOf } from '../options/kind-of.js';
 import { CHECKED_LATER, optionCheck, type Rules } from '../options/option-checks.js';
-import { PROGRESS_TIMEOUT } from '../waiting/progress.js';
+import { PROGRESS_TIMEOUT } from '../jobs/progress.js';
 
 export const MAX_PARTITIONS = 10_000;
 export const MAX_GROUP_BYTES = 128;

@@ -7,7 +7,7 @@ import { LockNotHeldError } from '../errors/latchkey-error.js';
 import { isCausedBy } from '../errors/thrown-values.js';
 import { logError, maskOf, storedError } from '../jobs/failures.js';
 import { jsonOf } from '../jobs/records.js';
-import { watchProgress } from '../waiting/progress.js';
+import { watchProgress } from '../jobs/progress.js';
 import { childController, untilAborted, whenAborted } from '../waiting/races.js';
 import { fromJsonBytes } from '../kv/text-codec.js';
 import type { HeldEntry } from '../locks/held-entry.js';

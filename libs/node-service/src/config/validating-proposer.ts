@@ -164,7 +164,7 @@ export class ValidatingProposer {
       this.reviewed(validated, origin, commands),
     );
     const propose = ({ checked }: Validated): Promise<BatchResult> => this.proposer.propose(checked, origin);
-    const result = await (
+    const result = await Promise.resolve(
       origin.type === 'session' && (validating instanceof Promise || this.order.isHeld(origin.leaseId))
         ? this.order.inTurn(origin.leaseId, validating, propose)
         : andThen(validating, propose)

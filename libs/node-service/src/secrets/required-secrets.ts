@@ -1,4 +1,4 @@
-import { isFolder } from '@latchkey/config/rules';
+import { isFolder } from '@latchkey/config/jobs';
 import { SECRET_MASK } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSecretValue, type SettingValue, type StateReader, type StoredSchema } from '@latchkey/state-machine';

@@ -9,8 +9,7 @@ import {
 } from '../limits.js';
 import { LostHistory } from './lost-history.js';
 import type { IdentityMessage } from '../ports/identity-messages.js';
-import type { LossReason, NewHistory, StoreId, StoreIdentity } from '../ports/identity-store.js';
-import type { RejoinReason } from '../ports/identity-store.js';
+import type { LossReason, NewHistory, RejoinReason, StoreId, StoreIdentity } from '../ports/identity-store.js';
 import type { DurableState } from '../ports/log-store.js';
 import type { PeerMessage } from '../ports/peer-transport.js';
 import { hasVote } from '../quorum-of.js';

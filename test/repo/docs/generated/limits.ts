@@ -195,7 +195,7 @@ export const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
     limit`SDK | One request | ${size(MAX_REQUEST_ESTIMATED_BYTES)} | TOO_LARGE`,
     limit`Client wire | Client name | ${contracts.MAX_CLIENT_NAME_CHARACTERS} characters | INVALID_ARGUMENT`,
     limit`Nest | [Delay of a cron run](jobs.md#cron-jobs) | ${time(MAX_DELAY_MS)}, or the next fire time | Skipped and logged`,
-    limit`Nest | [Running work at shutdown](shutdown.md#in-nest) | ${time(DEFAULT_SHUTDOWN_TIMEOUT_MS)} (\`shutdownTimeoutMs\`) | Signals abort; locks are released`,
+    limit`Nest | [Running work at shutdown](shutdown.md#in-nest) | ${time(DEFAULT_SHUTDOWN_TIMEOUT_MS)} (\`shutdownTimeoutMs\`) | Signals abort; a lock stays held until its function or the process ends`,
     limit`Test kit | [Nodes; one \`advanceTime\`](../guide/testing.md) | ${MAX_VOTERS}; ${time(MAX_ADVANCE_MS)} | INVALID_ARGUMENT`,
     limit`Plug-ins | Options of a store or transport | ${size(MAX_OPTIONS_BYTES)} of JSON | The node exits with code 2`,
     limit`Plug-ins | Command of a custom state machine | ${size(MAX_COMMAND_BYTES)} | \`RangeError\``,

@@ -1,19 +1,11 @@
 import { types } from 'node:util';
 import { warnOnce } from '../../options/option-warnings.js';
-
-type Observer = { next(value: unknown): void; error(error: unknown): void; complete(): void };
-type Observable = { subscribe(observer: Observer): { unsubscribe?(): void } | undefined };
+import { isGenerator, isObservable, type Observable } from '../../waiting/lazy-results.js';
 
 const MAX_TIMER_MS = 2 ** 31 - 1;
 /** The share of `hookTimeoutMs` after which a stream is accepted, so that the hook still ends in time. */
 const STREAM_PATIENCE = 0.9;
 const NEVER_RAN = 'is a generator, whose code never ran; use an async function';
-
-export const isObservable = (value: unknown): value is Observable =>
-  typeof Object(value).subscribe === 'function' && typeof Object(value).pipe === 'function';
-
-export const isGenerator = (value: unknown): boolean =>
-  ['Generator', 'AsyncGenerator'].includes(Object(value)[Symbol.toStringTag]);
 
 /** Whether the value is a `BehaviorSubject`, which holds a state and is not work that completes. */
 const isState = (value: unknown): value is { getValue(): unknown } =>

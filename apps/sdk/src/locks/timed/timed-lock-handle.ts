@@ -3,7 +3,7 @@ import { hasCode, InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { FENCE, LockFence, type FencedTransaction } from '../../fencing/lock-fence.js';
 import type { PoolWait } from '../../fencing/pool-wait.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
-import { refuseLazy } from '../../jobs/call-job.js';
+import { refuseLazy } from '../../waiting/lazy-results.js';
 import { checked, CHECKED_LATER, optionCheck, REQUIRED_FUNCTION, REQUIRED_TEXT } from '../../options/option-checks.js';
 import { callFunction, enclosingEntries } from '../call-chain.js';
 import type { EntryRequest } from '../entry-request.js';

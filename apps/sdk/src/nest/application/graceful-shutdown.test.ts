@@ -1,3 +1,4 @@
+// @module-tag posix
 import { Controller, Get, Module, type INestApplicationContext } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { expect, it, onTestFinished, vi } from 'vitest';

@@ -1,6 +1,6 @@
 import type { ConfigChange } from '../../config/config-watch.js';
 import type { LayeredChange } from '../../config/layers/layered-config.js';
-import { isObservable } from '../../config/live/hook-results.js';
+import { isObservable } from '../../waiting/lazy-results.js';
 import { isWithin } from '../../config/live/settings-object.js';
 import { RETRY_DELAY_MS } from '../../waiting/backoff.js';
 import { sleep } from '../../waiting/sleeps.js';

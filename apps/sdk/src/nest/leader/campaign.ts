@@ -7,7 +7,7 @@ import { checkQueueAccess } from '../../jobs/access.js';
 import { isCausedBy } from '../../errors/thrown-values.js';
 import { callFunction } from '../../locks/call-chain.js';
 import { RETRY_DELAY_MS } from '../../waiting/backoff.js';
-import { watchProgress } from '../../waiting/progress.js';
+import { watchProgress } from '../../jobs/progress.js';
 import { sleep } from '../../waiting/sleeps.js';
 import { RunningWork } from '../../work/running-work.js';
 import { callHolding, type HeldLock } from '../locks/current-lock.js';

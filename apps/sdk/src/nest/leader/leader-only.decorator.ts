@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { optionCheck, FLAG } from '../../options/option-checks.js';
-import { PROGRESS_TIMEOUT } from '../../waiting/progress.js';
+import { PROGRESS_TIMEOUT } from '../../jobs/progress.js';
 import { labelOf, wrapMethod } from '../method-wrapper.js';
 import { addTrigger } from '../triggers.js';
 

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { isGenerator, isObservable } from '../../config/live/hook-results.js';
+import { isGenerator, isObservable } from '../../waiting/lazy-results.js';
 import { NO_FENCE, type FencedTransaction } from '../../fencing/lock-fence.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
 

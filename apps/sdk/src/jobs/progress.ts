@@ -1,8 +1,8 @@
 import { LockNotHeldError } from '../errors/latchkey-error.js';
 import type { Rule } from '../options/option-checks.js';
 import type { Clock } from '../ports/clock.js';
-import { inBackground } from './background.js';
-import type { Sleeps } from './sleeps.js';
+import { inBackground } from '../waiting/background.js';
+import type { Sleeps } from '../waiting/sleeps.js';
 
 /** The longest delay of a timer in Node. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
