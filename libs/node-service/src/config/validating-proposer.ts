@@ -167,7 +167,7 @@ export class ValidatingProposer {
     const result = await Promise.resolve(
       origin.type === 'session' && (validating instanceof Promise || this.order.isHeld(origin.leaseId))
         ? this.order.inTurn(origin.leaseId, validating, propose)
-        : andThen(validating, propose)
+        : andThen(validating, propose),
     ).finally(() => this.parts.writeCheck.ended(commands));
     const { prepared, checks } = await validating;
     const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>
