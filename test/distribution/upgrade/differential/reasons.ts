@@ -61,6 +61,10 @@ const HALF_JOB_REASONS: readonly Reason[] = [
       (isCallOf(finding, /rollback$/) && isRefused(finding, /nothing was changed: .*changed since.*add --partial/)),
   },
   {
+    why: 'the deletion of a section says that its keys remain',
+    matches: ({ older, newer }) => says(older, /override it/) && says(newer, /delete each by its own key/),
+  },
+  {
     why: 'the notes NOT_RESTORED and NOTHING_TO_RESTORE are gone',
     matches: ({ call, path, older }) =>
       /rollback/.test(call.name) &&
