@@ -263,8 +263,8 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: '{{ or $labels.problem_name "A task of runOnce" }} does not end, and callers wait for it'
-          description: Run "latchkey problems" for the instance that runs it.
+          summary: '{{ or $labels.problem_name "A task of runOnce" }} does not end, or keeps failing'
+          description: Run "latchkey problems" for the instance that runs it. If it is long on purpose, add once/<name> to LATCHKEY_LONG_HOLDS.
 
       - alert: LatchkeySettingsNotApplied
         expr: >-

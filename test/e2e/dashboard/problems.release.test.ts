@@ -52,3 +52,21 @@ it('puts a stuck lock and a rejected setting first, and leads to their remedies'
   await ui.page.getByText('It has granted nothing').waitFor({ state: 'detached' });
   await ui.page.close();
 });
+
+it('shows each kind of problem, however many another kind has', { timeout: 60_000 }, async () => {
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  await using client = await connect({ endpoints: cluster.endpoints });
+  for (let run = 0; run < 33; run += 1)
+    await client.runOnce(`migrate/${run % 11}`, () => Promise.reject(new Error('no table'))).catch(() => undefined);
+  await client.config('shop').set('limit', -1);
+  await client
+    .config('shop')
+    .live('', { apply })
+    .catch(() => undefined);
+  const ui = await Dashboard.open(`${cluster.url('n1')}/ui/`);
+  await ui.shows('12 problems');
+  await ui.shows('1–5 of 11');
+  await ui.link('Open the namespace').waitFor();
+  await ui.expectAccessible();
+  await ui.page.close();
+});

@@ -410,8 +410,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: latchkey }
             exp_annotations:
-              summary: A task of runOnce does not end, and callers wait for it
-              description: Run "latchkey problems" for the instance that runs it.
+              summary: A task of runOnce does not end, or keeps failing
+              description: Run "latchkey problems" for the instance that runs it. If it is long on purpose, add once/<name> to LATCHKEY_LONG_HOLDS.
       - { alertname: LatchkeyLockStuck, eval_time: 6m, exp_alerts: [] }
       - alertname: LatchkeyLockStuck
         eval_time: 10m

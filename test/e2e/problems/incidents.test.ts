@@ -76,9 +76,37 @@ it.each(SEEDS)(
     const history = await cluster.settle(b.lock('overrun').history());
     expect(new Set(history.flatMap(({ endReason }) => endReason ?? []))).toEqual(new Set(['maxHoldMs']));
 
+    const thrown = await cluster.settle(b.lock('once/throwing').history());
+    expect(new Set(thrown.flatMap(({ endReason }) => endReason ?? []))).toEqual(new Set(['released']));
+
     isBroken = false;
     repair();
     await clock.advance(RECOVERED_MS);
     for (const id of NODES) expect(listAt(id)).toEqual(new Map());
   },
 );
+
+it('gives the locks of a deadlock one command, and spares the worker that it frees', async () => {
+  const cluster = await new ServiceCluster({}, 'manual').start();
+  const { problems } = cluster.at('n1');
+  problems.start();
+  const connect = (): Promise<Latchkey> => cluster.connect(NODES, (opened) => opened);
+  const [a, b] = await cluster.settle(Promise.all([connect(), connect()]));
+  const first = await cluster.settle(a.lock('ab/1').acquire());
+  const second = await cluster.settle(b.lock('ab/2').acquire());
+  for (const waiting of [a.lock('ab/2').acquire(), b.lock('ab/1').acquire()]) waiting.catch(() => undefined);
+  const commands = (mayRead = true): string[] =>
+    atOnce(problems.find()).findings.map(({ describe }) => describe(() => mayRead).command);
+  const unlockFirst = `latchkey unlock ab/1 --fencing-token ${first.fencingToken}`;
+  const unlockSecond = `latchkey unlock ab/2 --fencing-token ${second.fencingToken}`;
+
+  await cluster.clock.advance(65_000);
+  expect(commands()).toEqual([unlockFirst, unlockFirst]);
+  expect(commands(false)).toEqual([unlockFirst, unlockSecond]);
+
+  await cluster.settle(first.release());
+  await cluster.clock.advance(1_000);
+  expect(commands()).toEqual(['latchkey locks ab/2']);
+  await cluster.clock.advance(60_000);
+  expect(commands()).toEqual([unlockSecond]);
+});

@@ -55,6 +55,12 @@ const leadersOf =
 const hangUntilAborted = ({ hang }: Stage, signal: AbortSignal): Promise<unknown> =>
   Promise.race([hang, new Promise((resolve) => signal.addEventListener('abort', resolve))]);
 
+const throwing =
+  ({ isBroken }: Stage) =>
+  (): void => {
+    if (isBroken()) throw new Error('the table is missing');
+  };
+
 const validate = z.object({ limit: z.number().min(0, 'must not be negative') });
 
 export const STORIES: readonly Story[] = [
@@ -131,6 +137,31 @@ export const STORIES: readonly Story[] = [
     entry: 'election relay',
     says: /leaders have all failed[^]*no progress/,
     play: leadersOf('relay', hangUntilAborted),
+  },
+  {
+    entry: 'election throwing',
+    says: /leaders have all failed[^]*threw an error/,
+    play: (stage, ...clients) => {
+      for (const client of clients) stage.every(8_000, () => client.election('throwing').run(null, throwing(stage)));
+    },
+  },
+  {
+    entry: 'once throwing',
+    says: /runs have all thrown[^]*locks once\/throwing --history/,
+    play: (stage, a) => stage.every(20_000, () => a.runOnce('throwing', throwing(stage))),
+  },
+  {
+    entry: 'setting unset',
+    says: /failed to start[^]*\nbilling@host\[1\]: [^]*config list unset$/,
+    play: async ({ every, hang, connect, label }, a) => {
+      await a.config('unset').set('note', 1);
+      every(100_000, async () => {
+        await using replica = await connect();
+        await replica.lock('unset').run(() => label(replica, {}));
+        await replica.config('unset').live('', { validate });
+      });
+      await hang.then(() => a.config('unset').set('limit', 1));
+    },
   },
   { entry: null, play: leadersOf('steady', ({ sleep }) => sleep(3_000)) },
   {

@@ -10,7 +10,8 @@ import { counted } from '../format.js';
 import { hrefOf } from '../shell/route.js';
 import { useProblems, useProblemsOf } from './use-problems.js';
 
-const PAGE_SIZE = 10;
+/** For each kind, so that many of one kind hide no other. */
+const PAGE_SIZE = 5;
 
 /** `prefix` precedes the name on that page. */
 type Remedy = {
@@ -39,9 +40,11 @@ export function ProblemsPanel(): ReactNode {
         {({ problems, complete, gaps, hiddenCount }) => (
           <>
             {!complete && <Notice tone="warn" title={`The list is incomplete: ${gaps.join('; ')}`} />}
-            <Paged items={problems} size={PAGE_SIZE}>
-              {(page) => page.map((problem) => <Entry key={`${problem.kind} ${problem.name}`} problem={problem} />)}
-            </Paged>
+            {[...new Set(problems.map(({ kind }) => kind))].map((kind) => (
+              <Paged key={kind} items={problems.filter((each) => each.kind === kind)} size={PAGE_SIZE}>
+                {(page) => page.map((problem) => <Entry key={problem.name} problem={problem} />)}
+              </Paged>
+            ))}
             {hiddenCount > 0 && <Text>Not shown: {counted(hiddenCount, 'problem')} that your roles cannot read.</Text>}
             {complete && count + hiddenCount === 0 && (
               <Text c="dimmed">No problems with locks, elections, settings, jobs or partitions.</Text>

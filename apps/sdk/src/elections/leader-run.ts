@@ -96,6 +96,7 @@ export class LeaderRun {
       return isLost() ? null : { result };
     } catch (error) {
       if (isCausedBy(entry.signal, error)) return entry.isReleased ? { result: undefined } : null;
+      if (!entry.signal.aborted) core.queues.reports.send('failed', entry.parts);
       if (!isLost()) throw error;
       logError(logTo(undefined), `the leader of ${name} failed after it had lost the leadership`, error, maskOf(core));
       return null;

@@ -103,6 +103,7 @@ export class OnceRunner {
         return skip(latest, options);
       const result = await callFunction(core.work, key, entry, () => callJob(work, held)).catch((error: unknown) => {
         const loss = entry.checkLoss();
+        if (!held.signal.aborted) core.queues.reports.send('failed', entry.parts);
         throw loss === null ? error : afterThrow(error, loss, held.signal);
       });
       const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...storableResult(result) };

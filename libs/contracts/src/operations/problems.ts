@@ -16,7 +16,7 @@ import { optional, read, type NoFields } from './operation.js';
 
 /**
  * - `refused`: a caller with `waitMs: 0` has failed on the hold. `tried`: a `tryAcquire` got null.
- * - `failed`: the hold has reached `maxHoldMs`, or the term has ended by a throw or at `limitMs` without progress.
+ * - `failed`: the hold has reached `maxHoldMs`, a leader or a `runOnce` has thrown, or a term made no progress for `limitMs`.
  * - `unreturned`: the leader's function goes on although its signal has aborted.
  */
 const HOLD_EVENTS = ['refused', 'tried', 'failed', 'unreturned'] as const;

@@ -27,7 +27,7 @@ type Parts = {
 
 /** What clients have told any node, because the log does not show it. Trouble that lasts is reported again. */
 export class ClientReports {
-  /** By lock: the holds that have reached `maxHoldMs`. */
+  /** By lock: the holds that have reached `maxHoldMs`, or whose function of `runOnce` has thrown. */
   readonly overruns = new Map<string, Dated<{ readonly tokens: readonly number[] }>>();
   /** By election: the terms in a row that have failed. A later one that lasts until `untilMs` has worked. */
   readonly failedTerms = new Map<string, HoldReport & { readonly count: number; readonly untilMs: number }>();

@@ -1,7 +1,7 @@
 import { PROBLEM_AFTER_MS, STALLED_LABEL, UNRETURNED_REPORT_MS } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { leaseId, queueNeed } from '@latchkey/state-machine';
-import { instanceOf } from '../instances/wire-instance.js';
+import { instanceOf, lastInstanceOf } from '../instances/wire-instance.js';
 import { queueNames } from '../kv/pages.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { commandLine, durationText, FAILURES_IN_A_ROW, firstOf, instanceText, type Finding } from './finding.js';
@@ -15,7 +15,7 @@ export function* idleElections({ reader, clock, reports }: LockParts): Steps<rea
   const nowMs = clock.wallTimeMs();
   const findings = new Map<string, Finding>();
   const who = (lease?: string): string =>
-    lease === undefined ? 'an instance' : instanceText(instanceOf(reader, leaseId(lease)), lease);
+    lease === undefined ? 'an instance' : instanceText(lastInstanceOf(reader, leaseId(lease)), lease);
   /** @param token of a leader that should go. Without a successor, that would only hide the problem. */
   const add = (name: string, cause: string, details: () => readonly string[], token?: number): void => {
     const text = textOfBytes(name);

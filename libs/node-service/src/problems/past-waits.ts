@@ -14,6 +14,9 @@ export type Past = {
 
 const nameOf = (key: string): string => key.slice(LOCKS.length, key.lastIndexOf('/'));
 
+/** The lock of a queue key. Null for any other key. */
+export const lockOfKey = (key: string): string | null => (key.startsWith(LOCKS) ? nameOf(key) : null);
+
 export const isReader = (reader: StateReader, { key }: KeyRecord): boolean =>
   reader.queueKeyDetails(key)?.terms.mode === 'shared';
 

@@ -1,10 +1,12 @@
 import { isLockOfJob, PROBLEM_AFTER_MS, STALLED_LABEL } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { queueNeed, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
-import { instanceOf } from '../instances/wire-instance.js';
+import type { Guard } from '../auth/principal.js';
+import { lastInstanceOf } from '../instances/wire-instance.js';
 import type { LockView } from '../locks/lock-view.js';
 import { textOfBytes } from '../wire/key-text.js';
 import type { ClientReports } from './client-reports.js';
+import { cycleOf, freedBy, type Claim } from './deadlocks.js';
 import {
   commandLine,
   durationText,
@@ -37,8 +39,15 @@ export type LockParts = {
 const isExempt = ({ longHolds }: LockParts, name: string): boolean =>
   (isLockOfJob(name) && !name.startsWith(ONCE)) || longHolds.some((each) => name.startsWith(each));
 
+/** A `runOnce` has no `maxHoldMs`, so a hold of its lock fails only by a throw. */
+export const isLockOfOnce = (name: string): boolean => name.startsWith(ONCE);
+
+/** The token keeps a command that is pasted late from evicting a healthy successor. */
+const unlock = ({ name, record }: Claim): string =>
+  commandLine('unlock', textOfBytes(name), `--fencing-token ${record.createRevision}`);
+
 function findingOf(name: string, describe: Finding['describe']): Finding {
-  const isOnce = name.startsWith(ONCE);
+  const isOnce = isLockOfOnce(name);
   const needs = [queueNeed('read', 'locks', name)];
   return {
     kind: isOnce ? 'once' : 'lock',
@@ -73,19 +82,50 @@ export function stuckLock(parts: LockParts, name: string): Finding | null {
       ? failureText(parts, name, sinceMs)
       : `${waiterCount} ${waiterCount === 1 ? 'caller waits' : 'callers wait'}`;
   if (waiting === null) return null;
-  const isOnce = name.startsWith(ONCE);
+  const isOnce = isLockOfOnce(name);
   const state = isOnce ? 'it has been running' : isShared ? 'a reader has kept writers out' : 'it has granted nothing';
-  // The token keeps a command that is pasted late from evicting a healthy successor.
-  const unlock = ({ record }: QueueEntryInfo): string =>
-    commandLine('unlock', textOfBytes(name), `--fencing-token ${record.createRevision}`);
-  return findingOf(name, () => ({
-    cause: `${state} for ${durationText(nowMs - sinceMs)}, and ${waiting}`,
-    details: [
-      ...firstOf(holders, (holder) => holderText(locks, name, holder)),
-      ...(isOnce ? ['if it hangs, stop that process; after the command, the next caller runs the function again'] : []),
-    ],
-    command: (isShared ? holders.filter(isOld).slice(0, MAX_EVICTIONS) : [first]).map(unlock).join('; '),
+  const evicted = (isShared ? holders.filter(isOld).slice(0, MAX_EVICTIONS) : [first]).map((each) => ({
+    ...each,
+    name,
   }));
+  return findingOf(name, (may) => {
+    const advice = holders.length === 1 ? deadlockAdvice(parts, { ...first, name }, may) : null;
+    return {
+      cause: `${state} for ${durationText(nowMs - sinceMs)}, and ${waiting}`,
+      details: [
+        ...firstOf(holders, (holder) => holderText(locks, name, holder)),
+        ...(advice === null ? [] : [advice.detail]),
+        ...(isOnce && advice === null
+          ? ['if it hangs, stop that process; after the command, the next caller runs the function again']
+          : []),
+      ],
+      command: advice?.command ?? evicted.map(unlock).join('; '),
+    };
+  });
+}
+
+/** One eviction ends a deadlock, and a second would abort the work that it has freed. So its locks share one command. */
+function deadlockAdvice(
+  parts: LockParts,
+  holder: Claim,
+  may: Guard['may'],
+): { readonly detail: string; readonly command: string } | null {
+  const mayRead = ({ name }: Claim): boolean => may(queueNeed('read', 'locks', name));
+  const cycle = cycleOf(parts, holder, (name) => stuckLock(parts, name) !== null);
+  const [oldest] = cycle;
+  if (oldest !== undefined && cycle.every(mayRead)) {
+    const names = cycle.map(({ name }) => textOfBytes(name)).join(', ');
+    return {
+      detail: `probably a deadlock: the processes that hold ${names} wait for each other, so one release is enough`,
+      command: unlock(oldest),
+    };
+  }
+  const freed = freedBy(parts, holder);
+  if (freed === undefined || !mayRead(freed)) return null;
+  return {
+    detail: `that process has just got ${textOfBytes(freed.name)} after a long wait, and may be working again; look again in a minute`,
+    command: commandLine('locks', textOfBytes(holder.name)),
+  };
 }
 
 /** Grants follow the order of the queue. The history has those from before this node started. */
@@ -109,7 +149,7 @@ function failureText({ reader, clock, waits }: LockParts, name: string, sinceMs:
   return `a caller was refused ${durationText(nowMs - triedAtMs)} ago; earlier holds took less than ${durationText(longestMs + 1_000)}`;
 }
 
-/** The lock's problem, if its last holders have all reached `maxHoldMs`. @param name as a byte string */
+/** The lock's problem, if its last holders have all reached `maxHoldMs`, or thrown in `runOnce`. @param name as a byte string */
 export function overrunLock(parts: LockParts, name: string): Finding | null {
   const { reader, clock, reports } = parts;
   const overruns = reports.overruns.get(name);
@@ -125,12 +165,14 @@ export function overrunLock(parts: LockParts, name: string): Finding | null {
     .reverse();
   if (failed.length < FAILURES_IN_A_ROW) return null;
   return findingOf(name, () => ({
-    cause: `its last ${failed.length} holders have all reached maxHoldMs; their work hangs, or needs a higher limit`,
+    cause: isLockOfOnce(name)
+      ? `its last ${failed.length} runs have all thrown an error; see the logs of their instances`
+      : `its last ${failed.length} holders have all reached maxHoldMs; their work hangs, or needs a higher limit`,
     details: failed
       .slice(0, FAILURES_IN_A_ROW)
       .map(
         ({ entryId: { leaseId }, fromMs, untilMs, fencingToken }) =>
-          `held for ${durationText(untilMs - fromMs)} by ${instanceText(instanceOf(reader, leaseId), leaseId)} (token ${fencingToken})`,
+          `held for ${durationText(untilMs - fromMs)} by ${instanceText(lastInstanceOf(reader, leaseId), leaseId)} (token ${fencingToken})`,
       ),
     command: commandLine('locks', textOfBytes(name), '--history'),
   }));

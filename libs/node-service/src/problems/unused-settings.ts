@@ -10,7 +10,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
-import { instanceOf } from '../instances/wire-instance.js';
+import { lastInstanceOf } from '../instances/wire-instance.js';
 import { keysOfView, lastWriteTo } from '../rollouts/reader-status.js';
 import { shownReason } from '../rollouts/shown-reason.js';
 import { namespaceOfPrefix } from '../rollouts/wire-rollout.js';
@@ -155,7 +155,9 @@ export function settingFinding(
     const cause = rejecting.every((each) => each.isStart)
       ? `${instances} ${has} failed to start with the stored settings${others}`
       : `${instances} reject${s} the stored settings${others || ', so new ones may fail to start'}`;
-    const command = commandLine('config status', name);
+    // The status shows only instances that run.
+    const isAnyRunning = acceptors.length > 0 || cases.some((each) => !each.isStart);
+    const command = commandLine(isAnyRunning ? 'config status' : 'config list', name);
     // Another service may accept what this one's validator cannot, but a hook fails for reasons of its own.
     const isPeer = (lease: LeaseId): boolean => serviceOf(state, lease) === serviceOf(state, reader.leaseId);
     if (acceptors.some((lease) => isPeer(lease) || HOOK_FAILURE.test(reader.reason)))
@@ -186,7 +188,7 @@ export function settingFinding(
 function detailsOf(state: StateReader, cases: readonly Case[], may: Guard['may']): string[] {
   const byReason = new Map<string, Set<string>>();
   for (const { reader } of cases) {
-    const instance = instanceOf(state, reader.leaseId);
+    const instance = lastInstanceOf(state, reader.leaseId);
     const reason = !isRejecting(reader)
       ? `still at revision ${reader.revision}; a validator or hook may hang, or the main thread is blocked`
       : QUOTING_SDK.test(instance?.version ?? '')
