@@ -18,6 +18,8 @@ type DiallerParts = Omit<NodeConnectionParts, 'endpoint'> & {
   readonly endpoints: readonly string[];
   /** The first attempt goes to one of these endpoints, if there is any. */
   readonly preferred?: readonly string[];
+  /** The longest pause between two rounds. Default: 1 s. */
+  readonly maxBackoffMs?: number;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
   /** Receives the first connection that opens, and must give it a listener. The dialler has stopped by then. */
@@ -133,8 +135,9 @@ export class EndpointDialler {
   #scheduleNext(): void {
     const { endpoints, clock, random } = this.parts;
     const retry = this.#failedAttempts - Math.max(1, endpoints.length - 1);
+    const backoff = { ...RECONNECT_BACKOFF, maxMs: this.parts.maxBackoffMs ?? RECONNECT_BACKOFF.maxMs };
     this.#advance();
-    this.#timer = clock.setTimer(retry < 0 ? 0 : backoffDelayMs(retry, RECONNECT_BACKOFF, random), () => this.#open());
+    this.#timer = clock.setTimer(retry < 0 ? 0 : backoffDelayMs(retry, backoff, random), () => this.#open());
   }
 
   #advance(): void {

@@ -33,6 +33,8 @@ export type FailoverParts = {
   readonly credentials?: Credentials | undefined;
   readonly clock: Clock;
   readonly identity?: EndpointFilter;
+  /** The longest pause between two rounds of attempts to connect. */
+  readonly maxBackoffMs?: number;
   /** Makes the connection check that all endpoints serve one cluster. */
   readonly survey?: SurveyListener;
   /** Returns a random number in [0, 1). */

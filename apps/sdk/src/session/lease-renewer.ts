@@ -8,6 +8,8 @@ import { LateResponses } from './late-responses.js';
 import { RENEWALS_PER_TTL } from './lease-deadline.js';
 import type { Credentials } from '../ports/credentials.js';
 
+const RENEWAL_MAX_BACKOFF_MS = 250;
+
 /** A renewal unanswered for this part of the TTL is also tried at another node, once one accepts a connection. */
 const ANSWER_TIMEOUT_FRACTION = 1 / 8;
 const ANSWER_TIMEOUT_MIN_MS = 50;
@@ -70,6 +72,8 @@ export class LeaseRenewer {
     this.#connection = new FailoverConnection({
       ...parts,
       identity: this.#identity,
+      // A load balancer may pick a process that has ended several times in a row, while the leases run out.
+      maxBackoffMs: RENEWAL_MAX_BACKOFF_MS,
       listener: {
         connected: () => this.#onConnected(),
         disconnected: () => this.#onDisconnected(),
