@@ -2,6 +2,7 @@ import { DEFAULT_ROLLOUT_TIMEOUT_MS, type ReaderStatus, type ResultOf } from '@l
 import { brandError } from '../../errors/error-brand.js';
 import { InvalidArgumentError, LatchkeyError } from '../../errors/latchkey-error.js';
 import { CHECKED_LATER, optionCheck, SIGNAL, FLAG } from '../../options/option-checks.js';
+import { historyChangedError } from '../../watch/history-guard.js';
 import type { ConfigParts } from '../config-parts.js';
 import { poll } from './poll.js';
 
@@ -68,12 +69,15 @@ export async function waitForInstances(
   if (write.revision === undefined) throw invalid('revision', 'must be the revision of a write');
   for (const [field, ms] of Object.entries({ timeoutMs, applyTimeoutMs, maxSilenceMs }))
     if (typeof ms !== 'number' || !(ms >= 0)) throw invalid(field, 'must be a number from 0');
-  const { clock } = parts.watches;
+  const { clock, history } = parts.watches;
+  const { epoch } = history;
   const startedAtMs = clock.nowMs();
   const read = (): Promise<ResultOf<'configStatus'>> => parts.requests.call({ op: 'configStatus', ...write });
   const statuses = poll(parts, read, { maxOutageMs: timeoutMs, signal });
   for (let behind: readonly ReaderStatus[] = []; ;) {
     const { expired = [], ...status } = (await statuses.next()).value;
+    // A recreated cluster knows neither the write nor the instances, which would pass for a clean stop of them all.
+    if (history.epoch !== epoch) throw historyChangedError();
     const rejected = status.instances.filter(({ state }) => state === 'rejected');
     if (rejected.length > 0) throw new NotAcceptedError(write.revision, 'rejected', rejected);
     const gone = behind.filter(({ lease }) => expired.includes(lease));
