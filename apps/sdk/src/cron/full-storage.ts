@@ -100,6 +100,8 @@ export class FullStorage implements JobStorage {
     } catch (error) {
       if (this.job.catchUp || start.reason !== 'due' || !hasCode(error, 'PERMISSION_DENIED', 'QUOTA_EXCEEDED'))
         throw error;
+      // Without a record, a failed run would lose the retries that the job declares.
+      if (this.job.retry !== undefined && error.code === 'QUOTA_EXCEEDED') throw error;
       const run = await this.claims.begin(view, start);
       if (error.code === 'PERMISSION_DENIED') this.stopRecording(error);
       return run;

@@ -65,6 +65,15 @@ async function holder(options: Partial<CronDefinition> = {}) {
 }
 
 describe('the start of a run', () => {
+  it('is refused at the quota if the job has retries, which need its record', async () => {
+    const { storage, hold, failNext } = await holder({ catchUp: false, retry: RETRY });
+    const view = await storage.readRecords();
+    failNext('txn', ...Array.from({ length: 5 }, () => refused('QUOTA_EXCEEDED')));
+    const claim = vi.spyOn(ClaimStorage.prototype, 'begin');
+    await expect(storage.begin(view, DUE, hold)).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' });
+    expect(claim).not.toHaveBeenCalled();
+  });
+
   it.each<[Partial<CronDefinition>, Partial<Start>, Partial<CronRunRecord>]>([
     [{}, {}, {}],
     [{ runsAll: true, timeoutMs: 5 }, { lostLocks: 1 }, { runsAll: true, timeoutMs: 5, lostLocks: 1 }],
