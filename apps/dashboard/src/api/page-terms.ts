@@ -10,6 +10,7 @@ const TERMS: readonly (readonly [RegExp, string])[] = [
     `edit it on its page; or import a file of secrets with ${SECRET_BOX}`,
   ],
   [/Export with --reveal, store them first with --secret,/g, 'Add them as secrets first,'],
+  [/write the real value with --secret \(secret: true\)/g, 'write the real value as a secret'],
   [/store it with --secret too/g, 'store it as a secret too'],
   [
     /with "latchkey config set .*? <value>", without that value or with --secret/g,
