@@ -3,15 +3,18 @@
 // @module-tag pgrep
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { scratchDirectory } from '../../support/scratch.js';
 import { podOf, render } from './chart.js';
 
+const LAUNCHER = 'tools/with-runtime-settings.sh';
+
 /** Runs the container's command as process 1, to which the kernel delivers only the signals that it handles. */
 async function startContainer(program: string, killAfterSeconds = 30) {
   const cwd = scratchDirectory();
+  cpSync(new URL(`../../../${LAUNCHER}`, import.meta.url), join(cwd, LAUNCHER));
   mkdirSync(join(cwd, 'dist/server/bundle'), { recursive: true });
   writeFileSync(join(cwd, 'dist/server/bundle/main.js'), `setInterval(() => {}, 1000); ${program}; console.log('up');`);
   const [shell, flag, script] = podOf(await render({ tls: { enabled: false } })).containers[0].command;

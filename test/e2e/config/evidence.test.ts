@@ -15,12 +15,16 @@ it.each([
 ] as const)('a strict import of %s refuses a spelling only in a value that changes', async (fileName, text, format) => {
   const fleet = await Fleet.start();
   const load = (other: string, strict: boolean) =>
-    fleet.finish(fleet.config.import(text.replace('%', other), { fileName, format, strict }));
+    fleet.finish(
+      fleet.config.import(text.replace('%', other), { fileName, format, strict, force: !strict && format === 'env' }),
+    );
   await expect(load('1', true)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
   const { warnings } = await load('1', false);
   for (const other of ['1', '2']) {
     const result = await load(other, true);
-    expect([result.warnings, result.notes?.map(({ message }) => message)]).toEqual([[], warnings]);
+    // Replacing a forced change has a note of its own.
+    const notes = result.notes?.map(({ message }) => message).filter((message) => !message.includes('[forced]'));
+    expect([result.warnings, notes]).toEqual([[], warnings]);
   }
   const misspelt = format === 'env' ? '3#x' : format === 'properties' ? '"3"' : '3.0';
   await expect(load(misspelt, true)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });

@@ -94,7 +94,7 @@ describe('layers', () => {
     expect([live.value, live.sourceOf('max'), live.sourceOf('min')]).toEqual([{ max: 3, min: 0 }, 'app', 'base']);
     await using changes = layers.watch();
     await changes.opened;
-    await client.config('production').set('limits/max', 2);
+    await client.config('production').set('limits/max', 2, { force: true });
     await client.config('app').delete('limits/max');
     expect((await changes.next()).value).toMatchObject({ type: 'set', value: 2, previous: 3, namespace: 'production' });
     await eventually(() => live.value).toEqual({ max: 2, min: 0 });

@@ -19,8 +19,8 @@ const QUIET = { logger: { warn() {}, error() {} } };
 const ONE_PARTITION = { ...QUIET, count: 1, settleMs: 0 };
 const CATCH_UP = { ...QUIET, catchUp: true };
 
-async function withHook(hook: string, work: () => unknown) {
-  const imports = [LatchkeyModule.forRoot({ endpoints: cluster.endpoints })];
+async function withHook(hook: string, work: () => unknown, waitForClientWork?: false) {
+  const imports = [LatchkeyModule.forRoot({ endpoints: cluster.endpoints, waitForClientWork })];
   @Module({ imports, providers: [{ provide: 'hooks', useValue: { [hook]: work } }] })
   class App {}
   const app = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false });
@@ -49,12 +49,14 @@ describe.concurrent.each(['scheduled', 'requested', 'self-requested'])('a %s run
     let answer: sdk.JobRun | undefined;
     const checkpoints: unknown[] = [];
     await using next = await sdk.connect({ endpoints: cluster.endpoints });
-    const { app, client } = await withHook(hook, async (): Promise<void> => {
+    const closePool = async (): Promise<void> => {
       pool.abort();
       // No replica is there to resume it, and the hook must not wait for one.
       if (own) answer = await Promise.race([own, sleep(10_000, undefined, { ref: false })]);
       await expect.poll(async () => (await next.job(name).status())?.lastRun?.outcome).not.toBe('running');
-    });
+    };
+    // By default the later hooks wait for this run until the timeout, which also ends the client's own request.
+    const { app, client } = await withHook(hook, closePool, kind === 'self-requested' ? false : undefined);
     const bill = async ({ save, checkpoint }: sdk.CronContext) => {
       await save(59);
       checkpoints.push(checkpoint);

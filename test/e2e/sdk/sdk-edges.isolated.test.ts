@@ -45,9 +45,9 @@ describe('configuration', () => {
     await config.set('limits-old', { max: 1 });
     const live = await config.live('limits');
     expect(live.value).toEqual({ max: 5 });
-    await config.set('limits.x/max', 2);
+    await config.set('limits.x/max', 2, { force: true });
     await config.set('limits/min', 1);
-    await config.set('limits', { max: 6, min: 0 });
+    await config.set('limits', { max: 6, min: 0 }, { force: true });
     await expect.poll(() => live.value).toEqual({ max: 6, min: 1 });
     await config.delete('limits');
     await expect.poll(() => live.value).toEqual({ min: 1 });
@@ -114,12 +114,9 @@ describe('the host process', () => {
     expect((await client.kv.get('k'))?.text()).toBe('fake');
   });
 
-  it('is warned once about an unknown option', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => warn.mockRestore());
+  it('takes no lock with an unknown option', async () => {
     const options = { timeout: 5, waitMs: 1_000 };
-    await client.lock('a').acquire(options);
-    await client.lock('b').acquire(options);
-    expect(warn.mock.calls.map(([message]) => message)).toEqual([expect.stringMatching(/"timeout".*waitMs/)]);
+    await expect(client.lock('a').acquire(options)).rejects.toThrow(/"timeout".*waitMs/);
+    expect(await client.lock('a').inspect()).toMatchObject({ holders: [] });
   });
 });

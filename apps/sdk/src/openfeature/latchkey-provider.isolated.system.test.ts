@@ -126,7 +126,7 @@ describe('events', () => {
   it('are stale while a flag is broken, and the last good flags stay', async () => {
     await config.set('a', ON);
     await start();
-    await config.set('a', BROKEN);
+    await config.set('a', BROKEN, { force: true });
     await emitted(
       'READY',
       expect.stringContaining('STALE invalid configuration: /a/targeting/iff: is not an operator'),

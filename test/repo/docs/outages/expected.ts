@@ -158,7 +158,6 @@ export const EXPECTED: Readonly<Record<string, Effect>> = {
   'docs/guide/configuration/status.md service': follows(MAX),
   'docs/guide/configuration/validation.md service': follows(MAX),
   'docs/reference/configuration/plans.md service': follows('orders/limits/max'),
-  'docs/reference/configuration/warnings.md service': { ...follows(MAX), blocks: alone },
 
   'docs/recipes/kill-switch.md a': follows('shop/switches/checkout', { value: (number) => number % 2 === 0 }),
   'docs/recipes/nightly-job.md a': runsJob('billing'),
