@@ -106,7 +106,7 @@ describe('a copy of a secret that its readers need in plain text', () => {
     expect(await stored(config)).toContain(PASSWORD);
   });
 
-  it.each(['db/password/v', 'DB__PASSWORD__V', 'smtp.password'])('is not printed by set: %s', async (key) => {
+  it.each(['DB__PASSWORD__V', 'smtp.password'])('is not printed by set: %s', async (key) => {
     const config = await namespaceWith({}, { ...SECRETS, smtp: { password: 'old' } });
     for (const flags of [['--dry-run'], ['--rollout', '100%', '--if-running'], []]) {
       const shown = await printed(['set', `${config.namespace}/${key}`, PASSWORD, ...flags]);

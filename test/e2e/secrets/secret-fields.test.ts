@@ -205,6 +205,36 @@ it.each([SECRET_MASK, '<latchkey:secret>'])('%s replaces no secret, not even fro
   expect([await valuesOf(base), await valuesOf(layer)]).toEqual([{ 'db/password': 'old' }, { filler: mask }]);
 });
 
+it('a key below a secret without fields is written only on request', async () => {
+  const config = await namespaceWith({}, { stripe: 'old' });
+  for (const options of [{}, { force: true }, { author: 'ci' }])
+    await expect(config.set('stripe/timeout', 5, options)).rejects.toThrow(/would hide the secret \S+\/stripe,/);
+  expect(await valuesOf(config)).toEqual({ stripe: 'old' });
+  await config.set('stripe/timeout', 5, { secret: false });
+  await config.set('stripe/timeout', 6);
+  expect(await valuesOf(config)).toEqual({ stripe: 'old', 'stripe/timeout': 6 });
+});
+
+it.each(['', '${DB_PASSWORD}'])(
+  '%j in a later layer hides a secret from a reader only on request',
+  async (password) => {
+    const [base, layer, unread] = [await namespaceWith({}), await namespaceWith({}, {}), await namespaceWith({}, {})];
+    using live = await latchkey.layers([base.namespace, layer.namespace]).live('db', { reveal: true });
+    await expect.poll(async () => (await layer.status()).instances, { timeout: 60_000 }).toHaveLength(1);
+    for (const write of [
+      () => importing(JSON.stringify({ db: { password } }))(layer),
+      () => layer.set('db/password', password, { force: true }),
+      () => layer.set('db', { host: 'b', password }),
+    ])
+      await expect(write()).rejects.toThrow('would hide the secret db/password');
+    expect([live.value, await valuesOf(layer)]).toEqual([{ password: 'old' }, {}]);
+    await unread.set('db/password', password);
+    await layer.set('db/user', password);
+    await layer.set('db/password', password, { secret: false });
+    expect(await valuesOf(layer)).toEqual({ 'db/password': password, 'db/user': password });
+  },
+);
+
 it('a strict import notes that a schema keeps a map whole', async () => {
   const config = await namespaceWith({}, {});
   const { namespace } = config;

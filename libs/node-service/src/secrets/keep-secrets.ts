@@ -24,11 +24,18 @@ export type KeptSecrets = {
   readonly rewrites: Map<string, Rewrite>;
   /** The secrets, present or deleted, that a plain write gives a value for. */
   readonly touched: Set<string>;
+  /** For a touched key that lies below a secret without fields, that secret. */
+  readonly hidden: Map<string, string>;
   /** The secrets that stay as they are, although the request covers them. */
   readonly unchanged: Set<string>;
 };
 
-export const nothingKept = (): KeptSecrets => ({ rewrites: new Map(), touched: new Set(), unchanged: new Set() });
+export const nothingKept = (): KeptSecrets => ({
+  rewrites: new Map(),
+  touched: new Set(),
+  hidden: new Map(),
+  unchanged: new Set(),
+});
 
 type Context = KeptSecrets & {
   readonly reader: SecretParts['reader'];
@@ -52,7 +59,9 @@ export function* keepSecrets(parts: SecretParts, prefix: string, writes: readonl
     if (value === null || secret !== undefined || isSecretValue(value)) continue;
     // A program that writes its defaults unless they exist expects to hear of the revision.
     if (ifRevision === 0 && secrets.valueAt(key) !== undefined) continue;
-    const holder = secrets.holderOf(key);
+    const above = secrets.hiddenBy(key);
+    if (above !== undefined && !named.has(above)) kept.hidden.set(key, above);
+    const holder = kept.hidden.get(key) ?? secrets.holderOf(key);
     if (holder !== undefined) kept.touched.add(key);
     if (holder !== undefined || (yield* isNamedLikeSecret(context, key, value)))
       kept.rewrites.set(key, { key, value, secret: true });
@@ -62,8 +71,15 @@ export function* keepSecrets(parts: SecretParts, prefix: string, writes: readonl
 }
 
 /** Only a write that says `secret` changes a secret, or puts plain text in its place. @throws WireError */
-export function refuseTouched({ touched }: KeptSecrets, nameOf = (key: string): string => key): void {
+export function refuseTouched({ touched, hidden }: KeptSecrets, nameOf = (key: string): string => key): void {
   if (touched.size === 0) return;
+  const [hiding] = hidden;
+  if (hiding !== undefined)
+    throw wireError(
+      'INVALID_ARGUMENT',
+      `${nameOf(hiding[0])} would hide the secret ${nameOf(hiding[1])}, which has no fields. Use another key, or if that is meant, write it with --secret (secret: true), or with --no-secret (secret: false) to store plain text`,
+      { field: 'secret' },
+    );
   throw wireError(
     'INVALID_ARGUMENT',
     `${firstOf(Array.from(touched, nameOf))} is a secret, or was one; write it under that key with --secret (secret: true), or with --no-secret (secret: false) to store plain text. Leave it out of objects and files`,

@@ -90,6 +90,17 @@ export class SecretKeys {
     });
   }
 
+  /** The stored secret above a new key that is no object. Readers would get a folder in its place. */
+  hiddenBy(key: string): string | undefined {
+    if (this.valueAt(key) !== undefined) return undefined;
+    return keysAbove(key).find((above) => {
+      const value = this.valueAt(above);
+      if (value === undefined || !isSecretValue(value)) return false;
+      const plain = this.parts.sealer.open(this.wholeKey(above), value);
+      return plain instanceof WireError || !hasFields(parsedObject(plain));
+    });
+  }
+
   *below(key: string): Steps<ReadonlySet<string>> {
     const found = new Set(this.requestedBelow.get(key));
     for (const whole of keysWithHistory(this.parts.reader, this.wholeKey(`${key}/`))) {
