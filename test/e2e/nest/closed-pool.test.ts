@@ -19,8 +19,8 @@ const QUIET = { logger: { warn() {}, error() {} } };
 const ONE_PARTITION = { ...QUIET, count: 1, settleMs: 0 };
 const CATCH_UP = { ...QUIET, catchUp: true };
 
-async function withHook(hook: string, work: () => unknown, waitForClientWork?: false) {
-  const imports = [LatchkeyModule.forRoot({ endpoints: cluster.endpoints, waitForClientWork })];
+async function withHook(hook: string, work: () => unknown, options: { waitForClientWork?: false } = {}) {
+  const imports = [LatchkeyModule.forRoot({ endpoints: cluster.endpoints, ...options })];
   @Module({ imports, providers: [{ provide: 'hooks', useValue: { [hook]: work } }] })
   class App {}
   const app = await NestFactory.createApplicationContext(App, { logger: false, abortOnError: false });
@@ -56,7 +56,11 @@ describe.concurrent.each(['scheduled', 'requested', 'self-requested'])('a %s run
       await expect.poll(async () => (await next.job(name).status())?.lastRun?.outcome).not.toBe('running');
     };
     // By default the later hooks wait for this run until the timeout, which also ends the client's own request.
-    const { app, client } = await withHook(hook, closePool, kind === 'self-requested' ? false : undefined);
+    const { app, client } = await withHook(
+      hook,
+      closePool,
+      kind === 'self-requested' ? { waitForClientWork: false } : {},
+    );
     const bill = async ({ save, checkpoint }: sdk.CronContext) => {
       await save(59);
       checkpoints.push(checkpoint);
