@@ -37,6 +37,21 @@ function latch(): { readonly opened: Promise<void>; readonly open: () => void } 
 }
 
 describe.each(POOLS)('a lock with %s as its fence', (_, source) => {
+  it('stays held after close() until the callback of its transaction has ended', async () => {
+    const [started, gate] = [latch(), latch()];
+    const work = (_sql: unknown) => (started.open(), gate.opened);
+    const run = client.lock('a', { fence: await source(1) }).run(({ transaction }) => transaction(work));
+    const outcome = run.catch((error: unknown) => error);
+    await started.opened;
+    const closed = client.close();
+    await expect.poll(busySessions).toBe(0);
+    await expect(rival.lock('a').acquire({ waitMs: 500 })).rejects.toMatchObject({ code: 'LOCK_WAIT_TIMEOUT' });
+    gate.open();
+    await closed;
+    expect(await outcome).toMatchObject({ code: 'CLIENT_CLOSED', hasRun: true });
+    await rival.lock('a').run(() => undefined);
+  });
+
   it('records the token under each name before its holder starts, whatever its kind', async () => {
     const options = { fence: await source(1) };
     for (const [names, handle] of [

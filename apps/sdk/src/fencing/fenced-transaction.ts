@@ -1,5 +1,5 @@
 // The path of `fencedWrite`: take a connection, begin, check the fence, call, commit.
-import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { hasCode, InvalidArgumentError } from '../errors/latchkey-error.js';
 import { refuseLazy } from '../waiting/lazy-results.js';
 import type { TokenHold } from './token-holds.js';
 import { unlessAborted } from '../waiting/races.js';
@@ -56,10 +56,11 @@ export async function runFenced<Result>(
     take(enclosingConnection(source, fence.resource) ?? source, fence, signal),
   );
   const transaction = await beginAndCheck(connection, fence, scope);
+  let writing: Promise<Result> | undefined;
   const run = (client: SqlRunner): Promise<Result> =>
-    inFrame({ resources: [fence.resource, ...scope.others], connection: { ...connection, client } }, () =>
+    (writing = inFrame({ resources: [fence.resource, ...scope.others], connection: { ...connection, client } }, () =>
       write(client),
-    );
+    ));
   let result: Result;
   try {
     // After the check, so that an overtaken holder learns that its token is stale.
@@ -72,6 +73,8 @@ export async function runFenced<Result>(
   } catch (error) {
     // A rollback would wait behind a statement that hangs.
     await (ended?.aborted && connection.destroy ? connection.destroy(transaction.id) : transaction.rollback());
+    // `close()` keeps a lock until its function ends, so that function must not end before the callback.
+    if (hasCode(ended?.reason, 'CLIENT_CLOSED')) await Promise.allSettled([writing]);
     throw error;
   }
   await transaction.commit();
