@@ -3,8 +3,9 @@
 type Observer = { next(value: unknown): void; error(error: unknown): void; complete(): void };
 export type Observable = { subscribe(observer: Observer): { unsubscribe?(): void } | undefined };
 
+/** It asks with `in` first, because a strict proxy throws for a field that it lacks. */
 export const isObservable = (value: unknown): value is Observable =>
-  typeof Object(value).subscribe === 'function' && typeof Object(value).pipe === 'function';
+  ['subscribe', 'pipe'].every((name) => name in Object(value) && typeof Object(value)[name] === 'function');
 
 export const isGenerator = (value: unknown): boolean =>
   ['Generator', 'AsyncGenerator'].includes(Object(value)[Symbol.toStringTag]);
