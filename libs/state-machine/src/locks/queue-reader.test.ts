@@ -185,13 +185,10 @@ it('lists no more entries and names than the limit', () => {
   expect(state.queueNames('locks', '', { after: 'a', limit: 1 })).toEqual(['b']);
 });
 
-it.each([
-  ['locks', expect.any(Number)],
-  ['elections', null],
-] as const)('has a time of the grant to a waiter in %s: %o', (space, grantedAtMs) => {
+it.each(['locks', 'elections'] as const)('has a time of the grant to a waiter in %s', (space) => {
   const state = after({ ...enter('a', 1), space }, { ...enter('a', 2), space }, revoke(1));
   const details = [1, 2].map((number) => state.queueKeyDetails(`${space}/a/${lease(number)}`));
-  expect(details).toMatchObject([null, { fencingToken: 3, grantedAtMs }]);
+  expect(details).toMatchObject([null, { fencingToken: 3, grantedAtMs: expect.any(Number) }]);
 });
 
 it('does not take a lock delay for a timed hold', () => {
