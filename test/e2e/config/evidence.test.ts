@@ -9,22 +9,18 @@ it.each([
   ['a.yaml', 'rate: 1.0\nmode: grpc #default\nblank:\nlist: [1.0, {a: no}]\nother: %', 'yaml'],
   ['a.json', '{"rate": 1.0, "list": [{"a": 2.50}, %]}', 'json'],
   ['a.toml', 'other = %\n[section]\nrate = 1.0\nlist = [1.0, { a = 2.50 }]', 'toml'],
-  ['a.env', 'MODE=grpc#default\nOTHER=%', 'env'],
+  ['a.env', 'MODE=grpc #default\nOTHER=%', 'env'],
   ['a.properties', 'mode="grpc"\nother=%', 'properties'],
   ['flags.json', `{"flags":{"banner":${FLAG}}}`, 'flagd'],
 ] as const)('a strict import of %s refuses a spelling only in a value that changes', async (fileName, text, format) => {
   const fleet = await Fleet.start();
   const load = (other: string, strict: boolean) =>
-    fleet.finish(
-      fleet.config.import(text.replace('%', other), { fileName, format, strict, force: !strict && format === 'env' }),
-    );
+    fleet.finish(fleet.config.import(text.replace('%', other), { fileName, format, strict }));
   await expect(load('1', true)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
   const { warnings } = await load('1', false);
   for (const other of ['1', '2']) {
     const result = await load(other, true);
-    // Replacing a forced change has a note of its own.
-    const notes = result.notes?.map(({ message }) => message).filter((message) => !message.includes('[forced]'));
-    expect([result.warnings, notes]).toEqual([[], warnings]);
+    expect([result.warnings, result.notes?.map(({ message }) => message)]).toEqual([[], warnings]);
   }
   const misspelt = format === 'env' ? '3#x' : format === 'properties' ? '"3"' : '3.0';
   await expect(load(misspelt, true)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
