@@ -9,7 +9,7 @@ import {
 import type { SettingEdit } from '@latchkey/sdk-core';
 import { changeLines, type Line } from '../commands/config/change-lines.js';
 import { block, heading, serviceLines } from '../commands/config/plan-text.js';
-import { reasonLines } from '../commands/config/status.js';
+import { reasonLines } from '../commands/config/reason-lines.js';
 import { counted } from '../commands/rollouts/rollout-text.js';
 import { differingParts, partText, shortJson } from '../effects/value-parts.js';
 import { printable } from '../output/printable.js';

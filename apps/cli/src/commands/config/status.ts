@@ -1,12 +1,10 @@
 import type { Command } from 'commander';
 import type { ReaderStatus } from '@latchkey/sdk';
 import { withClient } from '../../client/with-client.js';
-import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
-import { printable } from '../../output/printable.js';
 import { formatTable, type Column } from '../../output/table.js';
 import { globalOptions } from '../arguments/global-options.js';
-import { firstOf } from '../rollouts/rollout-text.js';
+import { reasonLines } from './reason-lines.js';
 
 const COLUMNS: readonly Column<ReaderStatus>[] = [
   { heading: 'NAME', cell: ({ name }) => name || '-' },
@@ -29,12 +27,4 @@ export function addConfigStatusCommand(config: Command, output: Output): void {
       if (status.instances.length === 0) return output.line(`no running instance reads ${namespace} with live()`);
       output.line([formatTable(COLUMNS, status.instances), ...reasonLines(status.instances)].join('\n\n'));
     });
-}
-
-/** Below the table, which would cut them. A fleet mostly gives one reason. */
-export function reasonLines(readers: readonly ReaderStatus[]): readonly string[] {
-  const names = new Map<string, Set<string>>();
-  for (const { reason, ...reader } of readers)
-    if (reason !== null) names.set(reason, (names.get(reason) ?? new Set<string>()).add(instanceText(reader)));
-  return Array.from(names, ([reason, who]) => printable(`rejected by ${firstOf([...who])}: ${reason}`));
 }
