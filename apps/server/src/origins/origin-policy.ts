@@ -6,7 +6,7 @@ import { errorBody, type ErrorBody } from '@latchkey/contracts';
 import { AccessControl, NodeStatus, WireError } from '@latchkey/node-service';
 import { forwardedClientOf } from '../auth/forwarded-clients.js';
 import { credentialsOf } from '../auth/request-credentials.js';
-import { isBrowserUnderName } from '../transport/sdk-wire/handshake.js';
+import { isBrowserUnderName } from './foreign-origin.js';
 import { ANY_ORIGIN } from '../settings/allowed-origins.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 

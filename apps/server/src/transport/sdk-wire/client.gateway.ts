@@ -29,7 +29,8 @@ import { SETTINGS, type NodeSettings } from '../../settings/settings.js';
 import * as parser from './client-packet-parser.js';
 import { MAX_PARTS_AT_ONCE, readDenseFrame } from './dense-frame.js';
 import { decodeFrame, DenseFrame, MalformedFrame } from './frame-decoder.js';
-import { isForeignOrigin, refusalOfHandshake } from './handshake.js';
+import { refusalOfHandshake } from './handshake.js';
+import { isForeignOrigin } from '../../origins/foreign-origin.js';
 import { Inbox } from './inbox.js';
 import { SocketLink } from './socket-link.js';
 
