@@ -2,11 +2,20 @@ import type { KeyObject } from 'node:crypto';
 import type { NodeId } from '@latchkey/raft';
 import type { Behaviour } from '@latchkey/state-machine';
 import type { IdentityLimitOptions } from './limits/limit-options.js';
-import type { RestOptions } from './cluster/rest.js';
 import type { Standbys } from './standby/standbys.js';
 
 /** Fits a node with 1 GiB of memory (docs/operate/quota.md). */
 export const DEFAULT_QUOTA_BYTES = 256 * 1024 * 1024;
+
+/** When an idle node drops from memory what its last checkpoint holds. */
+export type RestOptions = {
+  readonly intervalMs: number;
+  /** The node rests after this many intervals in a row in which it neither wrote nor freed more than `quietBytes`. */
+  readonly quietIntervals: number;
+  readonly quietBytes: number;
+  /** Less than this in new entries, old values and freed data is left in memory. */
+  readonly minBytes: number;
+};
 
 /** The validated settings that the node service reads. */
 export type NodeOptions = {

@@ -41,7 +41,7 @@ export class Administration {
 
   /** Lists the members as the leader knows them or, without a leader, as this node does. @throws WireError */
   async members(principal: Principal = ANONYMOUS): Promise<MembersResult> {
-    throwIfDenied(await this.parts.access.admit(principal, { op: 'status' }));
+    throwIfDenied(await this.parts.access.admit(principal, { op: 'status' }, () => []));
     try {
       return membersOf(decodeAnswer(await this.parts.askLeader(encodeQuestion({ type: 'members' }))));
     } catch (error) {

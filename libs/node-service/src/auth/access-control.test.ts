@@ -2,6 +2,7 @@ import { leaseId as toLeaseId, prefixRange, type Command, type Need } from '@lat
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
+import { needsOfRequest } from '../requests/handlers.js';
 import type { WireError } from '../wire/wire-error.js';
 import { AccessChanges } from './access-changes.js';
 import { AccessControl, type AccessParts } from './access-control.js';
@@ -53,10 +54,10 @@ describe('a decision', () => {
     const { access, readBarrier } = setUp();
     expect(await access.authenticate({ token: 'app', certificateSubject: 'CN=other' })).toEqual(APP);
     const calls = [
-      access.admit(APP, watching('a')),
+      access.admit(APP, watching('a'), needsOfRequest),
       access.authorize(APP, [reading('a')]),
       access.authenticate({}),
-      access.admit(ANONYMOUS, { op: 'status' }),
+      access.admit(ANONYMOUS, { op: 'status' }, needsOfRequest),
     ];
     expect(await Promise.all(calls.map(codeOf))).toEqual(['at once', 'ok', 'UNAUTHENTICATED', 'UNAUTHENTICATED']);
     expect(readBarrier).not.toHaveBeenCalled();
@@ -64,7 +65,7 @@ describe('a decision', () => {
 
   it('refuses only by the state after a read barrier', async () => {
     const { access, lagging } = setUp();
-    expect(await codeOf(access.admit(APP, watching('b')))).toBe('PERMISSION_DENIED');
+    expect(await codeOf(access.admit(APP, watching('b'), needsOfRequest))).toBe('PERMISSION_DENIED');
     expect(await codeOf(access.authorize(APP, [reading('a'), reading('b')]))).toBe('PERMISSION_DENIED');
     expect(await codeOf(access.authenticate({ certificateSubject: 'CN=new' }))).toBe('UNAUTHENTICATED');
     lagging.push(issue({ credential: 'c:CN=new' }, 'app'));
@@ -78,8 +79,8 @@ describe('a decision', () => {
     const { access, lagging, node } = setUp(applied);
     node.hasCaughtUp = false;
     lagging.push(...later);
-    expect(access.admit(caller, { op: 'status' })).toBeNull();
-    expect(await codeOf(access.admit(caller, watching('a')))).toBe('UNAUTHENTICATED');
+    expect(access.admit(caller, { op: 'status' }, needsOfRequest)).toBeNull();
+    expect(await codeOf(access.admit(caller, watching('a'), needsOfRequest))).toBe('UNAUTHENTICATED');
   });
 
   it('asks the leader for the owner of a lease that it does not know', async () => {
@@ -110,16 +111,16 @@ describe('a decision', () => {
   it('allows nothing before the bootstrap token is installed, and names no host', async () => {
     const { access, tokens, apply } = setUp([], true);
     expect([
-      access.requestDenial(ANONYMOUS, watching('a'))?.code,
+      access.requestDenial(ANONYMOUS, watching('a'), needsOfRequest)?.code,
       access.guard(ANONYMOUS, []).may(reading('a')),
     ]).toEqual(['UNAVAILABLE', false]);
     tokens.install.mockRejectedValueOnce(OUTCOME_UNKNOWN);
-    expect(await access.admit(ADMIN, watching('a'))).toMatchObject({
+    expect(await access.admit(ADMIN, watching('a'), needsOfRequest)).toMatchObject({
       code: 'UNAVAILABLE',
       message: expect.stringContaining('lost'),
     });
     tokens.install.mockImplementationOnce(() => Promise.resolve().then(() => apply(...ENABLE)));
-    expect(await codeOf(access.admit(ADMIN, watching('a')))).toBe('ok');
+    expect(await codeOf(access.admit(ADMIN, watching('a'), needsOfRequest))).toBe('ok');
   });
 
   it('of a guard follows the present rights', () => {
@@ -129,10 +130,11 @@ describe('a decision', () => {
       [narrow.denial(), narrow.denial([reading('b')]), wide.denial(), wide.denial([reading('a')])].map(
         (body) => body?.code,
       );
-    expect([...decisions().filter(Boolean), narrow.may(reading('b')), access.admit(APP, watching('b'))]).toEqual([
-      true,
-      null,
-    ]);
+    expect([
+      ...decisions().filter(Boolean),
+      narrow.may(reading('b')),
+      access.admit(APP, watching('b'), needsOfRequest),
+    ]).toEqual([true, null]);
     apply(...ENABLE);
     expect(decisions()).toEqual([undefined, 'PERMISSION_DENIED', 'PERMISSION_DENIED', 'PERMISSION_DENIED']);
     expect([wide.may(reading('a')), wide.may(reading('b'))]).toEqual([true, false]);

@@ -1,4 +1,4 @@
-import { errorBody, type AuthInfo, type ErrorBody } from '@latchkey/contracts';
+import { errorBody, type AuthInfo, type ErrorBody, type OperationName } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import {
   ADMIN_ONLY,
@@ -17,7 +17,6 @@ import { errorBodyOfRefusal, WireError } from '../wire/wire-error.js';
 import type { AccessChanges } from './access-changes.js';
 import type { ConfiguredTokens } from './configured-tokens.js';
 import { permissionDenied, throwIfDenied, unauthenticated } from './denials.js';
-import { needsOfRequest, type RequestWith } from '../requests/handlers.js';
 import { principalOf, type Credentials, type Guard, type Principal } from './principal.js';
 import { wireGrant, wireToken } from './wire-shapes.js';
 import { bodyOf } from '../requests/failures.js';
@@ -37,6 +36,9 @@ export type AccessParts = {
   readonly changes: Pick<AccessChanges, 'subscribe'>;
   readonly clock: Pick<Clock, 'wallTimeMs'>;
 };
+
+/** A function, so that no request computes its needs while authentication is off. */
+type NeedsOf<Request> = (request: Request) => readonly Need[];
 
 type Note = { readonly action: string; readonly target: string; readonly detail?: string };
 
@@ -94,8 +96,8 @@ export class AccessControl {
     return null;
   }
 
-  requestDenial(principal: Principal, request: RequestWith<'needs'>): ErrorBody | null {
-    return this.isEnabled ? this.denial(principal, needsOfRequest(request)) : null;
+  requestDenial<Request>(principal: Principal, request: Request, needsOf: NeedsOf<Request>): ErrorBody | null {
+    return this.isEnabled ? this.denial(principal, needsOf(request)) : null;
   }
 
   guard(principal: Principal, needs: readonly Need[]): Guard {
@@ -109,11 +111,15 @@ export class AccessControl {
    * Authorizes a request that has no read barrier of its own. Returns null if it may go ahead now, and otherwise the
    * decision after catching up.
    */
-  admit(principal: Principal, request: RequestWith<'needs'>): Promise<ErrorBody | null> | null {
+  admit<Request extends { readonly op: OperationName }>(
+    principal: Principal,
+    request: Request,
+    needsOf: NeedsOf<Request>,
+  ): Promise<ErrorBody | null> | null {
     if (!this.isEnabled && this.parts.node.hasCaughtUp) return null;
     // Operators need the status most when there is no quorum.
     if (request.op === 'status' && this.denial(principal) === null) return null;
-    return this.admitNeeds(principal, needsOfRequest(request));
+    return this.admitNeeds(principal, needsOf(request));
   }
 
   /**

@@ -2,15 +2,7 @@ import type { Clock, Replica, Timer } from '@latchkey/replica';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import type { StateMachine } from '@latchkey/state-machine';
 import { Listeners } from './listeners.js';
-
-export type RestOptions = {
-  readonly intervalMs: number;
-  /** The node rests after this many intervals in a row in which it neither wrote nor freed more than `quietBytes`. */
-  readonly quietIntervals: number;
-  readonly quietBytes: number;
-  /** Less than this in new entries, old values and freed data is left in memory. */
-  readonly minBytes: number;
-};
+import type { RestOptions } from '../node-options.js';
 
 /** Half a minute leaves the log and the history to peers and watchers that were away for a restart. */
 export const DEFAULT_REST: RestOptions = {

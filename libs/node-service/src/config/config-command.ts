@@ -1,11 +1,24 @@
-import type { ChangeContext, RequestOf } from '@latchkey/contracts';
-import { CONFIG_PREFIX, revision, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
+import { storedSecretBytes, type ChangeContext, type RequestOf } from '@latchkey/contracts';
+import {
+  CONFIG_PREFIX,
+  revision,
+  type ChangeCommand,
+  type Command,
+  type ConfigChangeCommand,
+} from '@latchkey/state-machine';
 import { bytesOfText } from '../wire/key-text.js';
-import { pendingSecret } from '../secrets/secret-writes.js';
 
 /** The key of a setting, or the prefix of many, as the state machine holds it. */
 export const settingKey = (namespace: string, name: string = ''): string =>
   bytesOfText(`${CONFIG_PREFIX}${namespace}/${name}`);
+
+export type PendingWrite = ChangeCommand['writes'][number] & { readonly plainSecret?: Uint8Array };
+
+/** A secret until it is encrypted. The plain text is in a field that the log's codec does not know; `value` only reserves its size. */
+export const pendingSecret = (plainSecret: Uint8Array): Pick<PendingWrite, 'value' | 'plainSecret'> => ({
+  value: new Uint8Array(storedSecretBytes(plainSecret.length)),
+  plainSecret,
+});
 
 /** @param prefix what all keys of the change start with */
 export function changeCommandOf(request: RequestOf<'configChange'>, prefix: string = ''): ConfigChangeCommand {

@@ -23,7 +23,7 @@ import {
 } from '@latchkey/contracts';
 import { eachInSteps, schedulerOf, type Steps } from '@latchkey/scheduler';
 import { isSecretValue, key as toKey, prefixRange } from '@latchkey/state-machine';
-import type { RunCall } from '../requests/handler.js';
+import type { RunCall } from '../requests/call.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
 import type { ConfigParts } from './config-parts.js';

@@ -24,7 +24,7 @@ import { isConditionalSetting, settingCommandOf, settingResult } from './set-set
 import { settingAt } from './setting-at.js';
 import { differences, type Snapshot } from './snapshots.js';
 import { refuseHalfRollback } from './undo/rest-of-commit.js';
-import type { RunCall } from '../requests/handler.js';
+import type { RunCall } from '../requests/call.js';
 import { unchangedNote } from '../secrets/keep-secrets.js';
 import { restorable } from '../secrets/past-secrets.js';
 

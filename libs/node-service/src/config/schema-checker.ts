@@ -8,8 +8,6 @@ import { textOfBytes } from '../wire/key-text.js';
 import { wireError, WireError } from '../wire/wire-error.js';
 import { SchemaFindings, type CheckedSetting } from './schema-findings.js';
 
-export { withinNamespace } from './schema-findings.js';
-
 /** The limits of what is validated on the event loop instead of in a job. Each allows a few milliseconds at worst. */
 const MAX_LIGHT_SCHEMA_BYTES = 1_024;
 const MAX_LIGHT_PATTERN_SCHEMA_BYTES = 256;

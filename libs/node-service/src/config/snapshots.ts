@@ -1,4 +1,5 @@
 import type { WireDifference } from '@latchkey/contracts';
+import type { Clock } from '@latchkey/replica';
 import { andThen, eachInSteps, oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
 import {
   key as toKey,
@@ -11,12 +12,11 @@ import {
   type PastRecord,
   type StateReader,
 } from '@latchkey/state-machine';
-import type { ValueOf } from '../history/past-values.js';
+import type { PastValues, ValueOf } from '../history/past-values.js';
 import { currentKeys, keysWithHistory } from '../kv/pages.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { settingKey } from './config-command.js';
-import type { ConfigParts } from './config-parts.js';
-import { withinNamespace } from './schema-checker.js';
+import { withinNamespace } from './schema-findings.js';
 
 /** The limits on the settings that one diff, rollback, import or export reads. */
 export const MAX_SNAPSHOT_KEYS = 50_000;
@@ -27,12 +27,14 @@ export type Scope = { readonly namespace: string; readonly prefix?: string; read
 /** Values by their keys within the namespace. Keys on a lease belong to a running process, and are left out. */
 export type Snapshot = ReadonlyMap<string, Uint8Array>;
 
+type SnapshotParts = { readonly reader: StateReader; readonly past: PastValues; readonly clock: Clock };
+
 /** The settings as of a revision, or an error: never a part of them. @throws WireError COMPACTED, FUTURE_REVISION, TOO_LARGE */
-export async function snapshotAt(
-  parts: ConfigParts,
+export async function snapshotAt<Parts extends SnapshotParts>(
+  parts: Parts,
   scope: Scope,
   revision: number,
-  shown = (_: ConfigParts, record: KeyRecord): KeyRecord => record,
+  shown = (_: Parts, record: KeyRecord): KeyRecord => record,
 ): Promise<Snapshot> {
   const { reader, past, clock } = parts;
   const scheduler = schedulerOf(clock);
@@ -53,7 +55,7 @@ export function differences(from: Snapshot, to: Snapshot): readonly WireDifferen
 }
 
 /** What the first attempt of a repeated request changed, if that can still be read. */
-export const changesAt = (parts: ConfigParts, scope: Scope, revision: number): Promise<readonly WireDifference[]> =>
+export const changesAt = (parts: SnapshotParts, scope: Scope, revision: number): Promise<readonly WireDifference[]> =>
   Promise.all([snapshotAt(parts, scope, revision - 1), snapshotAt(parts, scope, revision)]).then(
     (pair) => schedulerOf(parts.clock).run(oneStep(() => differences(...pair))),
     () => [],

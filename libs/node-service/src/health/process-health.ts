@@ -2,7 +2,7 @@ import type { ProcessStatus, StandbyStatus } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import type { StateReader } from '@latchkey/state-machine';
 import { whyKeyIsMissing } from '../secrets/key-agreement.js';
-import type { KnownProcess, Standbys } from '../standby/standbys.js';
+import { isRunning, type KnownProcess, type Standbys } from '../standby/standbys.js';
 import { takeoverSizeOf } from './takeover-size.js';
 
 export type ProcessHealthParts = {
@@ -14,12 +14,6 @@ export type ProcessHealthParts = {
   readonly isStoreCorrupt: () => boolean;
   readonly clock: Pick<Clock, 'nowMs'>;
 };
-
-/** Includes a frozen process, which may wake. */
-export const isRunning = ({ state, liveness }: KnownProcess): boolean => state !== 'stopping' && liveness !== 'absent';
-
-/** For decisions that cannot be undone: a process without a connection to the database may only be reconnecting. */
-export const mayReturn = ({ state }: KnownProcess): boolean => state !== 'stopping';
 
 /** Judges which processes could take over from this one. Every report and `wait-safe-to-stop` rest on it. */
 export class ProcessHealth {

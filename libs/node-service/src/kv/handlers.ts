@@ -6,6 +6,7 @@ import { rangeOfWire } from '../wire/key-text.js';
 import { deleteOf, deleteResult, putOf, putResult, transactionOf, txnResult } from './operations.js';
 import { isConditionalTxn, isOutcomeOfDelete, isOutcomeOfPut, isOutcomeOfTxn } from './outcome-checks.js';
 import { readHistory, readKey, readRange } from './reads.js';
+import { needsOfWatch } from '../watch/watch-opener.js';
 
 const mayRead = (range: WireRange): readonly Need[] => [{ permission: 'read', range: rangeOfWire(range) }];
 
@@ -33,7 +34,7 @@ export const KV_HANDLERS = {
   get: { needs: ({ key }) => mayRead({ key }), read: readKey },
   range: { needs: ({ range }) => mayRead(range), read: readRange },
   history: { needs: ({ key }) => mayRead({ key }), read: readHistory },
-  watch: { needs: ({ range }) => mayRead(range) },
+  watch: { needs: needsOfWatch },
   // It only ends what the same connection began.
   unwatch: { needs: anyIdentity },
 } satisfies Handlers<typeof KV_OPERATIONS>;

@@ -2,7 +2,8 @@ import type { RequestOf, ResultOf } from '@latchkey/contracts';
 import { CLUSTER_IDENTITY, leaseId, type Command, type LeaseId, type StateReader } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { leaseNotFound } from '../requests/failures.js';
-import type { HandlerParts, RunCall } from '../requests/handler.js';
+import type { HandlerParts } from '../requests/handler.js';
+import type { RunCall } from '../requests/call.js';
 import { wireError } from '../wire/wire-error.js';
 
 /** Proposes the entry that the leader would propose at the end of the TTL, so that its locks end in the same way. @throws WireError */

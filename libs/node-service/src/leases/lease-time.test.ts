@@ -3,7 +3,8 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { answerQuestion, LeaseClient, Lessor } from '../lessor/index.js';
 import { LocalLog } from '../lessor/test-support/local-log.js';
-import type { HandlerParts, RunCall } from '../requests/handler.js';
+import type { HandlerParts } from '../requests/handler.js';
+import type { RunCall } from '../requests/call.js';
 import { retimeLease } from './lease-time.js';
 
 const ID = leaseId('0000000000000001');

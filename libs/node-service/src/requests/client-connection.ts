@@ -32,6 +32,7 @@ import { PAUSE_WATCHES_BYTES, UnreadOutput } from './unread-output.js';
 import { throwIfDenied } from '../auth/denials.js';
 import type { HoldWatches } from '../locks/hold-watches.js';
 import { keepAliveBody } from './failures.js';
+import { needsOfRequest } from './handlers.js';
 
 type Response = ResponseFrame[number];
 
@@ -237,7 +238,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
   private async watchEvictions(id: number, lease: string): Promise<void> {
     const { access } = this.parts;
     const request = { op: 'watchEvictions', lease } as const;
-    const decision = access.admit(this.principal, request);
+    const decision = access.admit(this.principal, request, needsOfRequest);
     const denial = decision === null ? null : await decision;
     if (denial !== null) return this.fail(id, denial);
     // A lease may have a million keys, and a frame a thousand such requests.
@@ -253,14 +254,14 @@ export class ClientConnection implements AnswerSink, WatchSink {
     this.evictionWatch = {
       leaseId: leaseId(request.lease),
       deliver: (message) => this.deliver({ id }, message),
-      denial: () => access.requestDenial(this.principal, request),
+      denial: () => access.requestDenial(this.principal, request, needsOfRequest),
     };
     this.succeed(id, this.parts.evictions.open(this.evictionWatch));
   }
 
   private async watchRollouts(id: number, request: ClientRequest<'watchRollouts'>): Promise<void> {
     const { access, rollouts } = this.parts;
-    const decision = access.admit(this.principal, request);
+    const decision = access.admit(this.principal, request, needsOfRequest);
     const denial = decision === null ? null : await decision;
     if (denial !== null || this.isClosed) return this.fail(id, denial ?? errorBody('CANCELLED', 'connection closed'));
     if (this.rolloutWatch !== null) rollouts.close(this.rolloutWatch);
@@ -272,13 +273,16 @@ export class ClientConnection implements AnswerSink, WatchSink {
     const { access, holds } = this.parts;
     const holdId = leaseId(request.id);
     try {
-      throwIfDenied(await access.admit(this.principal, request));
+      throwIfDenied(await access.admit(this.principal, request, needsOfRequest));
       await holds.catchUp(holdId);
       if (this.isClosed) return;
       const deliver = (message: SharedMessage): void => this.deliver({ id }, message);
       this.succeed(
         id,
-        holds.open(this, holdId, { deliver, denial: () => access.requestDenial(this.principal, request) }),
+        holds.open(this, holdId, {
+          deliver,
+          denial: () => access.requestDenial(this.principal, request, needsOfRequest),
+        }),
       );
     } catch (error) {
       this.fail(id, keepAliveBody(error));

@@ -2,7 +2,7 @@ import type { KindOf, OperationName, RequestOf, ResultOf, StatusResult } from '@
 import type { Steps } from '@latchkey/scheduler';
 import type { LeaseClient } from '../lessor/index.js';
 import type { Clock } from '@latchkey/replica';
-import type { Command, CommandOrigin, LeaseId, Need, Outcome, StateReader } from '@latchkey/state-machine';
+import type { Command, LeaseId, Need, Outcome, StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../auth/principal.js';
 import type { ConfigParts } from '../config/config-parts.js';
 import type { SettingsWrite } from '../config/planner/review.js';
@@ -14,7 +14,7 @@ import type { ReturningReaders } from '../rollouts/returning-readers.js';
 import type { RollCall } from '../rollouts/roll-call.js';
 import type { Standbys } from '../standby/standbys.js';
 import type { WireError } from '../wire/wire-error.js';
-import type { ReadSink } from './read-sink.js';
+import type { Call, RunCall } from './call.js';
 import type { HandlerName } from '../cluster/leader-request-router.js';
 
 export type HandlerParts = {
@@ -35,8 +35,6 @@ export type HandlerParts = {
   readonly askLeader: (handler: HandlerName, question: Uint8Array) => Promise<Uint8Array>;
 };
 
-export type Call = { readonly guard: Guard; readonly sink: ReadSink };
-export type RunCall = Call & { readonly origin: CommandOrigin };
 export type Result<Name extends OperationName> = ResultOf<Name> | Promise<ResultOf<Name>>;
 
 /** Becomes one command, in the log entry of its frame. Its `needs` are those of the command, which `apply` checks too. */

@@ -7,7 +7,7 @@ import { readKey } from '../kv/reads.js';
 import { wireError } from '../wire/wire-error.js';
 import { bodyOf } from './failures.js';
 import type { HandlerParts } from './handler.js';
-import { handlerOf, type RequestWith } from './handlers.js';
+import { handlerOf, needsOfRequest, type RequestWith } from './handlers.js';
 import type { ReadSink } from './read-sink.js';
 
 /**
@@ -38,7 +38,7 @@ export class ReadRequests {
         linearizable.push(read);
         continue;
       }
-      const decision = this.parts.access.admit(reader.principal, request);
+      const decision = this.parts.access.admit(reader.principal, request, needsOfRequest);
       if (decision === null) serializable.push(read);
       else
         void decision.then((denial) => (denial === null ? this.answer([read], reader) : reader.sink.fail(id, denial)));
@@ -103,7 +103,7 @@ export class ReadRequests {
 
   /** @throws WireError */
   private check(request: RequestWith<'read'>, { sink, principal }: Reader): void {
-    throwIfDenied(this.parts.access.requestDenial(principal, request));
+    throwIfDenied(this.parts.access.requestDenial(principal, request, needsOfRequest));
     sink.unread?.assertRoom();
     // A starting node would report every key as missing to a client that reads without a read barrier.
     if (this.parts.reader.lastApplied === 0) throw wireError('UNAVAILABLE', 'this node has not loaded its state yet');

@@ -311,7 +311,9 @@ export class RequestExecutor {
   ): Promise<ClientResult> {
     const { access } = this.parts;
     const needs = [...needsOfRequest(request), ...needsOfOrigin(origin)];
-    const decision = access.isEnabled ? access.confirm(principal, needs) : access.admit(principal, request);
+    const decision = access.isEnabled
+      ? access.confirm(principal, needs)
+      : access.admit(principal, request, needsOfRequest);
     if (decision !== null) throwIfDenied(await decision);
     return handlerOf<'run'>(request).run(this.parts, request, {
       origin: access.originOf(principal, commandOrigin(origin, [{ id }])),
@@ -348,7 +350,7 @@ export class RequestExecutor {
       if (result instanceof Promise) answerWith(result, id, sink, keepAliveBody);
       else sink.succeed(id, result);
     };
-    const decision = access.admit(principal, request);
+    const decision = access.admit(principal, request, needsOfRequest);
     if (decision === null) decided(null);
     else void decision.then(decided);
   }

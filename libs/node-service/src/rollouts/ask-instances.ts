@@ -23,7 +23,7 @@ import { withoutRetry, type Guard } from '../auth/principal.js';
 import type { ConfigParts } from '../config/config-parts.js';
 import { findingWarnings } from '../config/planner/warning-text.js';
 import { lastInstanceOf } from '../instances/wire-instance.js';
-import type { RunCall } from '../requests/handler.js';
+import type { RunCall } from '../requests/call.js';
 import { textOfBytes } from '../wire/key-text.js';
 import { shownReason } from './shown-reason.js';
 import { rolloutCommandOf, startRollout } from './start-rollout.js';

@@ -10,7 +10,7 @@ import {
 import { throwIfDenied } from '../auth/denials.js';
 import { withoutRetry } from '../auth/principal.js';
 import type { ConfigParts } from '../config/config-parts.js';
-import type { RunCall } from '../requests/handler.js';
+import type { RunCall } from '../requests/call.js';
 import { wireError } from '../wire/wire-error.js';
 import { PLAN_MARGIN_MS, verdicts } from './ask-instances.js';
 import { startRollout } from './start-rollout.js';

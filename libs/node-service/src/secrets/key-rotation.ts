@@ -8,9 +8,8 @@ import {
   type CommandOrigin,
 } from '@latchkey/state-machine';
 import { commit, untilUndisturbed, type ConfigParts } from '../config/config-parts.js';
-import { mayReturn } from '../health/process-health.js';
 import { currentKeys, keysWithHistory } from '../kv/pages.js';
-import type { Standbys } from '../standby/standbys.js';
+import { mayReturn, type Standbys } from '../standby/standbys.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import { whyKeyIsMissing } from './key-agreement.js';
 import { isMaskJson, keyIdOf, settingPath } from './secret-sealer.js';

@@ -1,4 +1,4 @@
-import { MAX_CHANGE_BYTES, MAX_CHANGE_KEYS, storedSecretBytes } from '@latchkey/contracts';
+import { MAX_CHANGE_BYTES, MAX_CHANGE_KEYS } from '@latchkey/contracts';
 import { andThen, type Scheduler, type Steps } from '@latchkey/scheduler';
 import {
   CONFIG_PREFIX,
@@ -20,14 +20,7 @@ import { refuseBlankOverrides } from './blank-overrides.js';
 import { refuseCopiedMasks } from './copied-masks.js';
 import { keepSecrets, refuseTouched } from './keep-secrets.js';
 import { withSecretPuts } from './secret-puts.js';
-
-type PendingWrite = ChangeCommand['writes'][number] & { readonly plainSecret?: Uint8Array };
-
-/** A secret until it is encrypted. The plain text is in a field that the log's codec does not know; `value` only reserves its size. */
-export const pendingSecret = (plainSecret: Uint8Array): Pick<PendingWrite, 'value' | 'plainSecret'> => ({
-  value: new Uint8Array(storedSecretBytes(plainSecret.length)),
-  plainSecret,
-});
+import { pendingSecret, type PendingWrite } from '../config/config-command.js';
 
 /** Stands between every write of a setting and the log. */
 export class SecretWrites {

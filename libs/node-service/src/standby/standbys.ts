@@ -32,3 +32,9 @@ export interface Standbys {
 export function isStoreStalled({ isDiskStalled }: ReplicaStatus, standbys: Standbys | null | undefined): boolean {
   return isDiskStalled && standbys?.isDatabaseSlow !== true;
 }
+
+/** Includes a frozen process, which may wake. */
+export const isRunning = ({ state, liveness }: KnownProcess): boolean => state !== 'stopping' && liveness !== 'absent';
+
+/** For decisions that cannot be undone: a process without a connection to the database may only be reconnecting. */
+export const mayReturn = ({ state }: KnownProcess): boolean => state !== 'stopping';

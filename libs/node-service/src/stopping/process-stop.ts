@@ -1,8 +1,8 @@
 import type { Clock } from '@latchkey/replica';
-import { isRunning, mayReturn, type ProcessHealth } from '../health/process-health.js';
+import type { ProcessHealth } from '../health/process-health.js';
 import type { PartLogger } from '../ports/loggers.js';
 import { QUICK_BEAT_MS, SILENCE_MS } from '../standby/election-times.js';
-import type { KnownProcess } from '../standby/standbys.js';
+import { isRunning, mayReturn, type KnownProcess } from '../standby/standbys.js';
 import { wireError } from '../wire/wire-error.js';
 import { STOPPING_MS, WAITING_MS } from './safe-stop.js';
 import { outage, spare, unsafe, type StopVerdict } from './stop-verdict.js';

@@ -1,8 +1,7 @@
 import type { NodeId } from '@latchkey/raft';
 import type { Clock, Replica } from '@latchkey/replica';
 import { CURRENT_BEHAVIOUR, type Behaviour, type StateReader } from '@latchkey/state-machine';
-import { mayReturn } from '../health/process-health.js';
-import type { KnownProcess, Standbys } from '../standby/standbys.js';
+import { mayReturn, type KnownProcess, type Standbys } from '../standby/standbys.js';
 import { errorBodyOfReplica, WireError, wireError } from '../wire/wire-error.js';
 import type { BuildVersion, PeerVersions } from './peer-versions.js';
 import type { VersionFloor } from './version-floor.js';

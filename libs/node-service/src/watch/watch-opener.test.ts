@@ -2,7 +2,7 @@ import { errorBody, type ErrorBody, type WatchRequest } from '@latchkey/contract
 import { describe, expect, it, vi } from 'vitest';
 import { NO_LEADER } from '../lessor/test-support/local-log.js';
 import { Client, SteppedHub } from './test-support/stepped-hub.js';
-import { WatchOpener } from './watch-opener.js';
+import { needsOfWatch, WatchOpener } from './watch-opener.js';
 
 const DENIED = errorBody('PERMISSION_DENIED', 'denied');
 const FULL = errorBody('OVERLOADED', 'too many watches');
@@ -54,7 +54,7 @@ describe('opening a watch', () => {
     access.admit.mockResolvedValueOnce(DENIED);
     expect([await open({ fromRevision: 1 }), access.admit.mock.lastCall]).toEqual([
       'PERMISSION_DENIED',
-      [CALLER, { op: 'watch', range }],
+      [CALLER, { op: 'watch', range }, needsOfWatch],
     ]);
     quotas.watchRefusal.mockReturnValueOnce(FULL);
     expect(await open()).toBe('OVERLOADED');

@@ -1,6 +1,6 @@
 import type { ErrorBody, WatchRequest } from '@latchkey/contracts';
 import type { Replica } from '@latchkey/replica';
-import type { ApplyResult, StateReader } from '@latchkey/state-machine';
+import type { ApplyResult, Need, StateReader } from '@latchkey/state-machine';
 import { rangeOfWire } from '../wire/key-text.js';
 import { errorBodyOfReplica, WireError } from '../wire/wire-error.js';
 import type { Watch, WatchSink } from './watch.js';
@@ -20,6 +20,10 @@ type WatchRules = {
   readonly access: Pick<AccessControl, 'admit' | 'requestDenial'>;
   readonly quotas?: Pick<IdentityQuotas, 'watchRefusal' | 'countWatch'>;
 };
+
+export const needsOfWatch = ({ range }: Pick<WatchRequest, 'range'>): readonly Need[] => [
+  { permission: 'read', range: rangeOfWire(range) },
+];
 
 /** Opens watches for clients of either protocol. */
 export class WatchOpener {
@@ -42,9 +46,10 @@ export class WatchOpener {
   ): Promise<PreparedWatch | { readonly error: ErrorBody }> {
     const { fromRevision } = request;
     const asked = { op: 'watch', range: request.range } as const;
-    const denial = (): ErrorBody | null => this.access.requestDenial(principal, asked);
+    const denial = (): ErrorBody | null => this.access.requestDenial(principal, asked, needsOfWatch);
     // "From now on" must not mean this node's past: what was acknowledged before the call is not an event after it.
-    const catchingUp = this.access.admit(principal, asked) ?? (fromRevision === undefined ? this.catchUp() : null);
+    const catchingUp =
+      this.access.admit(principal, asked, needsOfWatch) ?? (fromRevision === undefined ? this.catchUp() : null);
     const error =
       (catchingUp === null ? null : await catchingUp) ??
       denial() ??

@@ -4,7 +4,7 @@ import { MAX_CHANGE_KEYS, type RequestOf, type ResultOf, type WireSettingWrite }
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { key as toKey, SECRET_MARKER } from '@latchkey/state-machine';
 import { currentKeys } from '../../kv/pages.js';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { wireError } from '../../wire/wire-error.js';
 import { changeCommandOf, settingKey } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { InvalidRequest, parseRequest, type ConfigDiffResult, type RequestOf } from '@latchkey/contracts';
 import { eachInSteps, oneStep, schedulerOf } from '@latchkey/scheduler';
 import { type ChangeCommand, type ConfigChangeCommand } from '@latchkey/state-machine';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { WireError } from '../../wire/wire-error.js';
 import { changeCommandOf } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';

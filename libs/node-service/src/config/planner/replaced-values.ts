@@ -1,7 +1,7 @@
 import type { ChangeContext, ConfigNote, WireDifference } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { key as toKey } from '@latchkey/state-machine';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { commentOf, settingKey } from '../config-command.js';
 import type { ConfigParts } from '../config-parts.js';

@@ -9,7 +9,7 @@ import {
 import { schedulerOf } from '@latchkey/scheduler';
 import { key as toKey, type ChangeCommand, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { withoutRetry } from '../../auth/principal.js';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { askInstances } from '../../rollouts/ask-instances.js';
 import { rolloutCommandOf, startRollout } from '../../rollouts/start-rollout.js';
 import { textOfBytes } from '../../wire/key-text.js';

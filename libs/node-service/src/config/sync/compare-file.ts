@@ -1,7 +1,7 @@
 import { valueAt, type KeptEdits } from '@latchkey/config/jobs';
 import type { SyncContext, SyncFile } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import type { KeptSecrets } from '../../secrets/keep-secrets.js';
 import type { FileSecrets } from '../../secrets/similar-names/copies-in-file.js';
 import { bytesOfText } from '../../wire/key-text.js';

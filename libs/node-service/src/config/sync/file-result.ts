@@ -11,7 +11,7 @@ import {
 } from '@latchkey/contracts';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { isSyncComment, key as toKey, type StateReader } from '@latchkey/state-machine';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { unmarkedSides } from '../../secrets/marked-change.js';
 import { maskedChanges } from '../../secrets/masked-changes.js';
 import { textOfBytes } from '../../wire/key-text.js';

@@ -1,7 +1,7 @@
 // All syncs without a source share one, so only their authors tell two folders apart.
 import type { SyncContext, SyncFile } from '@latchkey/contracts';
 import { prefixRange } from '@latchkey/state-machine';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { wireError } from '../../wire/wire-error.js';
 import { settingKey } from '../config-command.js';

@@ -9,7 +9,7 @@ import {
   type SyncCommitCommand,
 } from '@latchkey/state-machine';
 import { withoutRetry } from '../../auth/principal.js';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { changeCommandOf, commentOf, settingKey } from '../config-command.js';
 import { commit, type ConfigParts } from '../config-parts.js';

@@ -9,7 +9,7 @@ import {
 import { oneStep, schedulerOf, type Steps } from '@latchkey/scheduler';
 import { needsOfCommand, prefixRange, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { throwIfDenied } from '../../auth/denials.js';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { askJointly } from '../../rollouts/joint-plan.js';
 import { maskedChanges } from '../../secrets/masked-changes.js';
 import { copiesAfterWrites } from '../../secrets/similar-names/plain-copies.js';

@@ -8,7 +8,7 @@ import { REENCRYPTION_COMMENT } from '../../secrets/key-rotation.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { type WireError, wireError } from '../../wire/wire-error.js';
 import { settingKey } from '../config-command.js';
-import { withinNamespace } from '../schema-checker.js';
+import { withinNamespace } from '../schema-findings.js';
 import type { Snapshot } from '../snapshots.js';
 
 type Request = RequestOf<'configUndo'>;

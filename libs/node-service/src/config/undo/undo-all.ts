@@ -20,7 +20,7 @@ import {
 } from '@latchkey/state-machine';
 import { throwIfDenied } from '../../auth/denials.js';
 import { keysWithHistory } from '../../kv/pages.js';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { maskedChanges } from '../../secrets/masked-changes.js';
 import { undoable } from '../../secrets/past-secrets.js';
 import { settingPath } from '../../secrets/secret-sealer.js';
@@ -31,7 +31,7 @@ import { asUndoOf, changeCommandOf, settingKey } from '../config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
 import { commandOf } from '../planner/planned-change.js';
 import { Review } from '../planner/review.js';
-import { withinNamespace } from '../schema-checker.js';
+import { withinNamespace } from '../schema-findings.js';
 import { changesAt, differences, snapshotAt } from '../snapshots.js';
 import { despiteUndos, isUndoComment, meantChange, undoComment } from './earlier-undos.js';
 import { hiddenEdits } from './hidden-edits.js';

@@ -1,14 +1,14 @@
 import { warned, type RequestOf, type ResultOf } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
 import type { ChangeCommand } from '@latchkey/state-machine';
-import type { RunCall } from '../../requests/handler.js';
+import type { RunCall } from '../../requests/call.js';
 import { undoable } from '../../secrets/past-secrets.js';
 import { WireError } from '../../wire/wire-error.js';
 import { asUndoOf } from '../config-command.js';
 import type { ConfigParts } from '../config-parts.js';
 import { applyPlan } from '../planner/planned-change.js';
 import { authorOf } from '../planner/replaced-values.js';
-import { withinNamespace } from '../schema-checker.js';
+import { withinNamespace } from '../schema-findings.js';
 import type { Snapshot } from '../snapshots.js';
 import { refuseSecondUndo, undoComment } from './earlier-undos.js';
 import { hiddenEdits } from './hidden-edits.js';

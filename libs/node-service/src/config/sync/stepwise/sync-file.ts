@@ -2,7 +2,7 @@
 import type { RequestOf, ResultOf } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
 import type { ChangeCommand } from '@latchkey/state-machine';
-import type { RunCall } from '../../../requests/handler.js';
+import type { RunCall } from '../../../requests/call.js';
 import { bytesOfText } from '../../../wire/key-text.js';
 import { settingKey } from '../../config-command.js';
 import { untilUndisturbed, type ConfigParts } from '../../config-parts.js';
