@@ -103,9 +103,14 @@ describe('addresses', () => {
   });
 
   it('logs once what it ignores', async () => {
-    const node = await PairProcess.start(`${await createDatabase()}?channel_binding=require`);
-    const lines = node.program.output.split('\n').filter((line) => line.includes('channel_binding'));
+    const node = await PairProcess.start(`${await createDatabase()}?connect_timeout=2`);
+    const lines = node.program.output.split('\n').filter((line) => line.includes('connect_timeout'));
     expect(lines.map((line) => JSON.parse(line))).toMatchObject([{ level: 40, part: 'store' }]);
+  });
+
+  it('refuses a server that offers no channel binding, if the address requires it', async () => {
+    const url = urlWith('?channel_binding=require');
+    await expect(expectToWork(url)).rejects.toThrow(/offers no channel binding.*remove it/);
   });
 
   it('says that a password is missing', async () => {
@@ -199,12 +204,9 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     expect(warn.mock.calls).toEqual([[expect.stringMatching(/^PGSSLROOTCERT ignored/), 'LatchkeyWarning']]);
   });
 
-  it('binds the login to the channel, and says so if a proxy that ends TLS prevents it', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => warn.mockRestore());
+  it('binds the login to the channel, and refuses a proxy that ends TLS', async () => {
     const url = urlWith('?sslmode=no-verify&channel_binding=require');
     await expectToWork(url);
-    expect(warn).not.toHaveBeenCalled();
 
     const [key, cert] = [join(folder, 'proxy.key'), join(folder, 'proxy.crt')];
     const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=proxy'.split(' ');
@@ -221,8 +223,7 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     onTestFinished(() => void proxy.close());
     const [proxyPort] = await freePorts(1);
     await once(proxy.listen(proxyPort, '127.0.0.1'), 'listening');
-    await expectToWork(`${url}&port=${proxyPort}`);
-    expect(warn.mock.calls).toEqual([[expect.stringMatching(/^channel_binding.*only without it/), 'LatchkeyWarning']]);
+    await expect(expectToWork(`${url}&port=${proxyPort}`)).rejects.toThrow(/binding check failed.*remove it/);
   });
 
   it('encrypts without an sslmode, as psql does', async () => {

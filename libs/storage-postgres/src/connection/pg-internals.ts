@@ -156,13 +156,3 @@ class LeanStatement implements Submittable {
     this.callback(error);
   }
 }
-
-/** Reports the mechanisms that the server offers for a login, and that it has sent its proof. Call it before `connect`. */
-export function onSaslProgress(
-  client: ClientBase,
-  listener: (progress: { readonly mechanisms?: readonly string[]; readonly isFinished?: true }) => void,
-): void {
-  connectionOf(client)
-    .once('authenticationSASL', ({ mechanisms }: { mechanisms: string[] }) => listener({ mechanisms }))
-    .once('authenticationSASLFinal', () => listener({ isFinished: true }));
-}

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
-import type { ClientConfig } from 'pg';
+import { BoundClient } from './channel-binding.js';
 import { invalidAddress, type ConnectionParameters } from './connection-string.js';
+import type { LinkConfig } from './database-link.js';
 
 /** Parameters that node-postgres takes under the same name. */
 const PASSED_ON = new Set([
@@ -24,7 +25,7 @@ export const USED_PARAMETERS: ReadonlySet<string> = new Set([
 ]);
 
 /** What the address leaves out, node-postgres takes from the PG* variables and ~/.pgpass. @throws LogStoreError */
-export function clientConfig(parameters: ConnectionParameters): ClientConfig {
+export function clientConfig(parameters: ConnectionParameters): LinkConfig {
   const {
     hostaddr,
     host = hostaddr,
@@ -37,7 +38,7 @@ export function clientConfig(parameters: ConnectionParameters): ClientConfig {
     host,
     port: port === undefined ? undefined : Number(port),
     database: dbname,
-    ...(binding === 'require' && { enableChannelBinding: true }),
+    ...(binding === 'require' && { enableChannelBinding: true, Client: BoundClient }),
     // Postgres offers no TLS on a Unix socket, and libpq ignores sslmode there.
     ssl: host?.startsWith('/') === true ? false : tlsOptions(parameters),
   };

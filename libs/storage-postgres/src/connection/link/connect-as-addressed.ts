@@ -1,10 +1,9 @@
-import type { ClientConfig } from 'pg';
-import { connectBound } from './channel-binding.js';
 import { clientConfig, isTlsOptional, tlsFilesFromVariables } from './client-config.js';
 import type { ConnectionParameters } from './connection-string.js';
+import type { LinkConfig } from './database-link.js';
 import { isTlsFailure, isTlsUnsupported } from './setup-advice.js';
 
-type Connect<Connection> = (config: ClientConfig) => Promise<Connection>;
+type Connect<Connection> = (config: LinkConfig) => Promise<Connection>;
 
 /**
  * Connects with TLS as the address and the PGSSL* variables ask. Those variables may be meant for another database of the
@@ -12,10 +11,9 @@ type Connect<Connection> = (config: ClientConfig) => Promise<Connection>;
  */
 export async function connectAsAddressed<Connection>(
   parameters: ConnectionParameters,
-  open: Connect<Connection>,
+  connect: Connect<Connection>,
   warn: (message: string) => void,
 ): Promise<Connection> {
-  const connect: Connect<Connection> = (config) => connectBound(config, open, warn);
   const { variables, withFiles } = tlsFilesFromVariables(parameters);
   try {
     return await connectOnce(withFiles, connect);

@@ -20,6 +20,11 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, "renew the server's TLS certificate, or check this machine's clock"],
   [NO_TLS, 'turn TLS on in the server, or use sslmode=disable'],
   [/^28000 .*(no encryption|SSL off)/, 'if the server requires TLS, add sslmode=require to the database URL'],
+  [
+    /offers no channel binding|channel binding check failed/,
+    'channel_binding=require needs TLS up to the server, and a SCRAM password. Otherwise remove it from the database ' +
+      'URL and PGCHANNELBINDING, and use sslmode=verify-full',
+  ],
   [/client password must be a/, 'the server needs a password: put it in the database URL, PGPASSWORD or ~/.pgpass'],
   [/^ENOENT connect/, 'no server has a socket there: compare host and port with unix_socket_directories and port'],
   [/^3D000/, 'create it with CREATE DATABASE; each node needs its own'],
