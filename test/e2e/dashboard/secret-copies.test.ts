@@ -72,6 +72,15 @@ it('masks what is or becomes a secret in the review and in its conflicts', async
   expect(await review.innerHTML()).not.toContain('hunter');
 });
 
+it('calls an outdated draft a conflict, although it would now replace a secret', async () => {
+  const config = latchkey.config('late');
+  const { revision } = await config.set('db', { host: 'a', password: 'hunter1' });
+  await config.set('db/password', 'hunter2', SECRET);
+  await config.set('db', { host: 'c' });
+  const draft = [{ key: 'db', ifRevision: revision, value: { host: 'b', password: 'hunter1' } }];
+  await expect(config.plan(draft)).rejects.toMatchObject({ code: 'REVISION_MISMATCH' });
+});
+
 it("masks a secret's copy in the value that instances get from their layers", async () => {
   await latchkey.config('base').set('db', { host: 'a' });
   await latchkey.config('base').set('DB_PASSWORD', 'hunter1', SECRET);

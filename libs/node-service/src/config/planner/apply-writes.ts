@@ -30,6 +30,8 @@ export async function applyWrites(
   const { reader, clock } = parts;
   const below = (await schedulerOf(clock).run(withKeysBelow(parts, request))).slice(request.changes.length);
   const kept = await schedulerOf(clock).share(keepSecrets(parts, settingKey(namespace), request.changes));
+  // A write that was made for older settings is a conflict, whatever else the present ones would refuse in it.
+  if (request.dryRun === true || kept.touched.size > 0) checkRevisions(parts, request);
   refuseTouched(kept, (key) => `${namespace}/${key}`);
   for (const key of sparedSecrets(parts, request, below)) kept.unchanged.add(key);
   const deletions = below.filter(({ key }) => !kept.unchanged.has(key));
@@ -41,7 +43,6 @@ export async function applyWrites(
     writes.flatMap(({ key, value, secret }) => (value === null ? [] : [[key, secret === true ? MASKED : value]])),
   );
   const changes = differences(current, target);
-  if (request.dryRun === true) checkRevisions(parts, request);
   const command = {
     ...changeCommandOf({ ...request, changes: writes }),
     requestHash: hashOf(parts, request, notes.length + kept.rewrites.size > 0),
