@@ -15,7 +15,7 @@ export const FIXES_2_0_NODES = [
     file: 'apps/server/src/standby/copies/guard-alone.ts',
     find: 'if (isAlone(durable, parts.settings))',
     replace: 'if (false)',
-    tests: ['test/e2e/storage/lone-copies.test.ts'],
+    tests: ['test/e2e/storage/lone-copies.isolated.test.ts'],
     undoes: { release: '2.0.0', fix: 'A single node raises its tokens' },
   },
   {

@@ -6,14 +6,18 @@ import type { RecordFile } from '../file/record-file.js';
 import { jsonRecord } from '../file/records.js';
 import { messageOf } from '../file/store-errors.js';
 import type { StoreDirectory } from '../store-directory.js';
+import { bootId } from './boot-id.js';
 
 const ORIGIN_KEY = Buffer.from('@origin');
 const MARK_PREFIX = 'origin-';
 /** As for a database on a copy of its files: the tokens jump, and all else stays. */
 const VERDICT = judgeStore({ isLossKnown: false, change: 'run', witnesses: 'none' });
 
-/** An empty file and its change time, which no tool can copy. Inode numbers would survive a copy onto the same files. */
-type Mark = { readonly name: string; readonly changedAtNs: string };
+/**
+ * An empty file and its change time, which no tool can copy. Inode numbers would survive a copy onto the same files. A
+ * snapshot of the disk keeps that time too, but runs on another machine, or after a reboot.
+ */
+type Mark = { readonly name: string; readonly changedAtNs: string; readonly bootId: string | null };
 
 /** Each process leaves a new mark in the directory, and records it in the log's file. */
 export const directoryOrigin = (directory: StoreDirectory): StoreOrigin => ({
@@ -21,7 +25,7 @@ export const directoryOrigin = (directory: StoreDirectory): StoreOrigin => ({
     if (isReload) return;
     const { log } = directory.owned();
     if (isCopy(log, lastWriteAtMs)) {
-      const reason = 'its files were copied, restored or given another owner';
+      const reason = 'its files were copied, restored or given another owner, or its machine has restarted or changed';
       await renew({ reason, verdict: VERDICT, mayBeRestart: true, databaseNowMs: Date.now(), declaredRevision: null });
     }
     await renewMark(log);
@@ -31,7 +35,8 @@ export const directoryOrigin = (directory: StoreDirectory): StoreOrigin => ({
 function isCopy(log: RecordFile, lastWriteAtMs: number | null): boolean {
   // The checksum shows that renewMark wrote it.
   const mark = log.getJson(ORIGIN_KEY) as Mark | null;
-  if (mark !== null) return changeTimeOf(join(dirname(log.path), mark.name)) !== mark.changedAtNs;
+  if (mark !== null)
+    return mark.bootId !== bootId() || changeTimeOf(join(dirname(log.path), mark.name)) !== mark.changedAtNs;
   // Latchkey 1.0 left no mark, but an original is older than its last write.
   return lastWriteAtMs !== null && Math.floor(statSync(log.path).birthtimeMs) > lastWriteAtMs;
 }
@@ -45,7 +50,7 @@ async function renewMark(log: RecordFile): Promise<void> {
   } catch (error) {
     throw new LogStoreError('unavailable', `cannot write to ${folder}: ${messageOf(error)}`, { cause: error });
   }
-  const mark = { name, changedAtNs: changeTimeOf(join(folder, name)) };
+  const mark = { name, changedAtNs: changeTimeOf(join(folder, name)), bootId: bootId() };
   await log.exclusive(() => log.commit([jsonRecord(ORIGIN_KEY, mark)]));
   for (const old of readdirSync(folder))
     if (old.startsWith(MARK_PREFIX) && old !== name) rmSync(join(folder, old), { force: true });
