@@ -9,7 +9,7 @@ import { kindOf } from '../../support/suites.js';
 import { readSource, ROOT, typescriptFiles } from './source-files.js';
 
 it('lists each private API with a test of the gate', () => {
-  const [, section = ''] = /### Private APIs(.*?)\n#/s.exec(readSource('docs/internals/architecture.md')) ?? [];
+  const [, section = ''] = /## Private APIs(.*?)\n#/s.exec(readSource('docs/internals/architecture.md')) ?? [];
   const rows = section
     .split('\n')
     .filter((line) => line.startsWith('|'))
