@@ -123,11 +123,11 @@ export default {
     noBuiltIns('replica', lib('replica')),
     mayImportOnly(
       'lessor',
-      '^libs/node-service/src/lessor/',
-      ['libs/node-service/src/lessor/', 'libs/replica/', 'libs/scheduler/', 'libs/state-machine/'],
+      '^libs/node-service/src/leases/lessor/',
+      ['libs/node-service/src/leases/lessor/', 'libs/replica/', 'libs/scheduler/', 'libs/state-machine/'],
       'Counting leases needs a clock, a log to propose to and the state that lists them.',
     ),
-    noBuiltIns('lessor', '^libs/node-service/src/lessor/'),
+    noBuiltIns('lessor', '^libs/node-service/src/leases/lessor/'),
     mayImportOnly(
       'node-service',
       lib('node-service'),

@@ -169,7 +169,7 @@ export const CLAIM_MUTANTS = [
   {
     id: 'renewal-joins-a-running-confirmation',
     breaks: EARLY,
-    file: 'libs/node-service/src/lessor/lessor.ts',
+    file: 'libs/node-service/src/leases/lessor/lessor.ts',
     find: '      this.options.confirmLeadership(),',
     replace: '(run.joined ??= this.options.confirmLeadership().finally(() => (run.joined = null))),',
     tests: LATE_TESTS,
@@ -177,7 +177,7 @@ export const CLAIM_MUTANTS = [
   {
     id: 'renewal-joins-a-running-request',
     breaks: EARLY,
-    file: 'libs/node-service/src/lessor/lease-client.ts',
+    file: 'libs/node-service/src/leases/lessor/lease-client.ts',
     find: 'await this.options.askLeader(question));\n      waiting',
     replace:
       'await (this.joined ??= this.options.askLeader(question).finally(() => (this.joined = null))));\n      waiting',

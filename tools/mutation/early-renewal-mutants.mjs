@@ -1,4 +1,4 @@
-const RENEWALS = { file: 'libs/node-service/src/early-renewals/early-renewals.ts' };
+const RENEWALS = { file: 'libs/node-service/src/leases/early-renewals/early-renewals.ts' };
 const EFFECTS = { file: 'libs/state-machine/src/preview/command-effects.ts' };
 const PREVIEW = {
   file: 'libs/state-machine/src/preview/lease-preview.ts',
@@ -18,7 +18,7 @@ export const EARLY_RENEWAL_MUTANTS = [
     id: 'early-renewal-joins-a-round',
     breaks: 'a renewal relies on a confirmation from before it arrived',
     ...RENEWALS,
-    tests: ['libs/node-service/src/early-renewals/early-renewals.test.ts'],
+    tests: ['libs/node-service/src/leases/early-renewals/early-renewals.test.ts'],
     find: 'run.nextRound = null;',
     replace: 'void run.nextRound?.then(() => (run.nextRound = null));',
   },

@@ -47,9 +47,9 @@ export const MEMORY_MUTANTS = [
   {
     id: 'known-leases-without-limit',
     breaks: UNBOUNDED,
-    file: 'libs/node-service/src/lessor/lease-client.ts',
+    file: 'libs/node-service/src/leases/lessor/lease-client.ts',
     find: 'this.livesUntilMs.size >= MAX_KNOWN_LEASES',
     replace: 'false',
-    tests: ['libs/node-service/src/lessor/lease-client.test.ts'],
+    tests: ['libs/node-service/src/leases/lessor/lease-client.test.ts'],
   },
 ];

@@ -145,10 +145,10 @@ export const SLOW_NETWORK_MUTANTS = [
   {
     id: 'scrub-fills-link',
     breaks: 'the scrub takes most of a narrow link',
-    file: 'libs/node-service/src/cluster/store-scrubber.ts',
+    file: 'libs/node-service/src/cluster/store/store-scrubber.ts',
     find: 'FULL_PAGE_PAUSE_FACTOR = 9',
     replace: 'FULL_PAGE_PAUSE_FACTOR = 0',
-    tests: ['libs/node-service/src/cluster/store-scrubber.test.ts'],
+    tests: ['libs/node-service/src/cluster/store/store-scrubber.test.ts'],
   },
   {
     id: 'statement-upload-is-silence',
@@ -252,10 +252,10 @@ export const SLOW_NETWORK_MUTANTS = [
   {
     id: 'slow-expiry-forgotten',
     breaks: 'a renewal is acknowledged while an expiry that has timed out can still apply',
-    file: 'libs/node-service/src/lessor/lessor.ts',
+    file: 'libs/node-service/src/leases/lessor/lessor.ts',
     find: ' || unsettled.has(lease)',
     replace: '',
-    tests: ['libs/node-service/src/lessor/lessor-races.test.ts'],
+    tests: ['libs/node-service/src/leases/lessor/lessor-races.test.ts'],
     undoes: { release: '0.8.0', fix: 'end the lease by an earlier expiry' },
   },
   {
@@ -285,15 +285,15 @@ export const SLOW_NETWORK_MUTANTS = [
   {
     id: 'applied-write-repeated',
     breaks: 'a large write enters the log again after it has been applied',
-    file: 'libs/node-service/src/cluster/repeated-writes.ts',
+    file: 'libs/node-service/src/cluster/log/repeated-writes.ts',
     find: ' || machine.hasExecuted(origin.leaseId, each)',
     replace: '',
-    tests: ['libs/node-service/src/cluster/repeated-writes.test.ts'],
+    tests: ['libs/node-service/src/cluster/log/repeated-writes.test.ts'],
   },
   {
     id: 'short-lease-kept-waiting',
     breaks: 'a process without its database keeps a client whose lease cannot wait',
-    file: 'libs/node-service/src/standby/short-leases.ts',
+    file: 'libs/node-service/src/leases/short-leases.ts',
     find: 'SHORT_TTL_MS = 7_500',
     replace: 'SHORT_TTL_MS = 0',
     tests: ['test/simulator/lost-database.system.test.ts'],

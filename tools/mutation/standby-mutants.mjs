@@ -31,7 +31,7 @@ export const STANDBY_MUTANTS = [
   {
     id: 'takeover-shortens-leases',
     breaks: 'a lease ends while its client still counts on the last renewal',
-    file: 'libs/node-service/src/lessor/lessor.ts',
+    file: 'libs/node-service/src/leases/lessor/lessor.ts',
     find: 'remainingMs: remainingTtlMs ?? ttlMs,',
     replace: 'remainingMs: remainingTtlMs ?? ttlMs / 4,',
   },

@@ -1,7 +1,7 @@
 const tests = [
   'apps/sdk/src/locks/timed',
   'libs/state-machine/src/locks/timed-holds.test.ts',
-  'libs/node-service/src/leases/lease-time.test.ts',
+  'libs/node-service/src/handlers/lease-time.test.ts',
 ];
 
 export const TIMED_MUTANTS = [
@@ -16,7 +16,7 @@ export const TIMED_MUTANTS = [
   {
     id: 'extension-unconfirmed',
     breaks: 'an expiry or a checkpoint that follows an extension in the log undoes it',
-    file: 'libs/node-service/src/leases/lease-time.ts',
+    file: 'libs/node-service/src/handlers/lease-time.ts',
     find: 'await leases.renew(id, () => reader.lease(id)?.ttlMs)',
     replace: '{ ttlMs: reader.lease(id)?.ttlMs ?? 0, remainingMs: reader.lease(id)?.ttlMs ?? 0 }',
     tests,
@@ -32,7 +32,7 @@ export const TIMED_MUTANTS = [
   {
     id: 'failover-hastens-holds',
     breaks: 'a new leader ends a timed hold early',
-    file: 'libs/node-service/src/lessor/lessor.ts',
+    file: 'libs/node-service/src/leases/lessor/lessor.ts',
     find: 'isCheckpointed: remainingTtlMs !== null,',
     replace: 'isCheckpointed: remainingTtlMs !== null, ...(isHold && { remainingMs: 1 }),',
     tests,

@@ -1,7 +1,7 @@
 import type { RunnerTask } from 'vitest';
 import { stemOf } from '../../support/suites.js';
 
-const COMPACTOR = 'libs/node-service/src/history/history-compactor';
+const COMPACTOR = 'libs/node-service/src/cluster/history/history-compactor';
 const LOCKS = 'libs/state-machine/src/locks/lock-enter';
 const ROLLOUTS = 'libs/state-machine/src/rollouts/rollouts';
 const FLEET = 'test/contracts/limits/fleet';
@@ -18,7 +18,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Config: Encryption keys', 'test/contracts/limits/start', '32 encryption keys'],
   ['Config: Changed files', 'test/e2e/sync/one-change', 'a folder above the limit'],
   ['Config: Exported file', 'libs/config/src/jobs/config-jobs', 'indentation makes huge'],
-  ['Config: Values that wait', 'libs/node-service/src/config/schema-checker', 'a limited amount of values'],
+  ['Config: Values that wait', 'libs/node-service/src/config/commit/schema-checker', 'a limited amount of values'],
   ['Config: Reading or writing', 'apps/server/src/config/forked-config-jobs', 'names the time limit'],
   ['Roll-outs: Running in one', ROLLOUTS, 'has limits on readers and on running roll-outs'],
   ['Roll-outs: Reporting', ROLLOUTS, 'has limits on readers and on running roll-outs'],
@@ -36,11 +36,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Lock: Holders that a traced', 'test/e2e/tracing/spans', 'at most 16'],
   ['Instance: Labels', 'test/e2e/instances/instances', 'refuses wrong labels'],
   ['Instance: One page', 'test/e2e/instances/instances', 'is listed in pages'],
-  [
-    'Instance: Instances in a listing',
-    'libs/node-service/src/instances/wire-instance',
-    'once they have used their share',
-  ],
+  ['Instance: Instances in a listing', 'libs/node-service/src/wire/wire-instance', 'once they have used their share'],
   ['Instance: Ended sessions', 'libs/state-machine/src/instances/instances', 'until the ended lease is forgotten'],
   ['Watch: Lag', 'libs/node-service/src/watch/watch-hub', 'is ended with a cursor'],
   ['Watch: Events of one revision', 'libs/node-service/src/watch/watch-hub-paced', 'ends a watch whose sink'],

@@ -4,7 +4,7 @@ import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as http from '../../../apps/cli/src/client/fetch-with-credentials.js';
 import { startMemoryNode, type MemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
-import { REENCRYPTION_COMMENT } from '../../../libs/node-service/src/secrets/key-rotation.js';
+import { REENCRYPTION_COMMENT } from '../../../libs/node-service/src/config/edits/key-rotation.js';
 import { callCli } from '../../support/in-process-cli.js';
 import type { Ended } from '../../support/launcher/program.js';
 import { scratchDirectory } from '../../support/scratch.js';

@@ -1,8 +1,8 @@
 import { key, leaseId, prefixRange, type Command } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
 import { ADMIN, ADMIN_TOKEN, ServiceCluster } from '../../support/service-cluster.js';
-import { ElectionTerms } from '../../../libs/node-service/src/browse/election-terms.js';
-import { MAX_GROUP_BATCHES, Proposer } from '../../../libs/node-service/src/cluster/proposer.js';
+import { ElectionTerms } from '../../../libs/node-service/src/monitoring/browse/election-terms.js';
+import { MAX_GROUP_BATCHES, Proposer } from '../../../libs/node-service/src/cluster/log/proposer.js';
 import { REPLICA_LIMITS } from '../../../libs/node-service/src/cluster/replica-options.js';
 
 const PUT = { leaseId: null, expectedModRevision: null, wantPrevious: false, keepValue: false, keepLease: false };

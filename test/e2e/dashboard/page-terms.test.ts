@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { inPageTerms } from '../../../apps/dashboard/src/api/page-terms.js';
 import { readSource, typescriptFiles } from '../../repo/rules/source-files.js';
 
-const SOURCES = /^libs\/(config\/src|node-service\/src\/(config|secrets))\/(?!.*(test|sync\/))/;
+const SOURCES = /^libs\/(config\/src|node-service\/src\/(config|handlers))\/(?!.*(test|sync\/|rollouts\/|readers\/))/;
 const FLAG = /[ ("]--[a-z]{2}/;
 /** The page rolls back no section. */
 const UNREACHABLE = 'is a section, not a key';

@@ -1,8 +1,8 @@
 import type { Latchkey, LiveConfig } from '@latchkey/sdk';
 import { describe, expect, it } from 'vitest';
 import { SERVICE_PROBE } from '../../../apps/sdk/src/requests/operation-traits.js';
-import { MAX_HOLD_MS } from '../../../libs/node-service/src/cluster/held-reports.js';
-import { MAX_GATHER_MS } from '../../../libs/node-service/src/lessor/index.js';
+import { MAX_HOLD_MS } from '../../../libs/node-service/src/cluster/log/held-reports.js';
+import { MAX_GATHER_MS } from '../../../libs/node-service/src/leases/lessor/index.js';
 import { ADMIN, ServiceCluster } from '../../support/service-cluster.js';
 
 const REPLICAS = 100;

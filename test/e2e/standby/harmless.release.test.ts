@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
-import { FORGET_MS } from '../../../libs/node-service/src/standby/election-times.js';
+import { FORGET_MS } from '../../../libs/node-service/src/options/election-times.js';
 import { run } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';

@@ -10,10 +10,10 @@ import {
   MAX_TAKEOVER_BYTES,
   MAX_TAKEOVER_VERSIONS,
   takeoverSizeOf,
-} from '../../../libs/node-service/src/health/takeover-size.js';
-import { BEAT_MS } from '../../../libs/node-service/src/standby/election-times.js';
-import type { KnownProcess } from '../../../libs/node-service/src/standby/standbys.js';
-import { STOPPING_MS } from '../../../libs/node-service/src/stopping/safe-stop.js';
+} from '../../../libs/node-service/src/monitoring/health/takeover-size.js';
+import { BEAT_MS } from '../../../libs/node-service/src/options/election-times.js';
+import type { KnownProcess } from '../../../libs/node-service/src/ports/standbys.js';
+import { STOPPING_MS } from '../../../libs/node-service/src/administration/safe-stop.js';
 import { PeerNetwork } from '../../../libs/testing/src/peer-network.js';
 import { TestNode } from '../../../libs/testing/src/test-node.js';
 import { VirtualClock } from '../../support/virtual-clock.js';

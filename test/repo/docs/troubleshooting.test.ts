@@ -89,14 +89,14 @@ describe('troubleshooting has one entry for each', () => {
   });
 
   it('warning of a node', () => {
-    const source = sourcesIn('libs/node-service/src/cluster/node-status.ts');
+    const source = sourcesIn('libs/node-service/src/monitoring/health/node-status.ts');
     expectEntries(entriesOf(page('node-warnings')), found(source, /(?:code: |coded\(\s*)'([A-Z_]+)'/g));
   });
 
   it('warning and note of settings', () => {
     const [warnings = '', notes = ''] = page('setting-warnings').split(/^## Notes$/m);
     expectEntries(entriesOf(warnings), WARNING_CODES);
-    const source = ['config', 'secrets', 'rollouts'].map((part) => sourcesIn(`libs/node-service/src/${part}/`)).join();
+    const source = ['config', 'handlers'].map((part) => sourcesIn(`libs/node-service/src/${part}/`)).join();
     const codes = found(source, /(?:code: |(?:warning|note)About\(\s*)'([A-Z_]+)'/g);
     expectEntries(
       entriesOf(notes),

@@ -48,7 +48,7 @@ export const FIXES_0_3 = [
   {
     id: 'rollback-deletes-leased-value',
     breaks: 'a rollback deletes the key',
-    file: 'libs/node-service/src/config/setting-at.ts',
+    file: 'libs/node-service/src/config/undo/setting-at.ts',
     find: '!existedOnLease(reader, key, revision)',
     replace: 'true',
     tests: ['test/e2e/config/key-rollback.test.ts', '--testNamePattern=on a lease was compacted'],
@@ -105,7 +105,7 @@ export const FIXES_0_3 = [
   {
     id: 'lease-lists-all-keys',
     breaks: 'a caller learns the names of other keys',
-    file: 'libs/node-service/src/leases/handlers.ts',
+    file: 'libs/node-service/src/handlers/lease-handlers.ts',
     find: "may({ permission: 'read', range }) ||",
     replace: 'true ||',
     tests: ['test/contracts/permissions/recalled-responses.test.ts', '--testNamePattern=a lease shows only'],
@@ -246,7 +246,7 @@ export const FIXES_0_3 = [
   {
     id: 'rollback-refused-before-permission',
     breaks: 'a reader gets KEY_NOT_FOUND instead of 403',
-    file: 'libs/node-service/src/config/handlers.ts',
+    file: 'libs/node-service/src/handlers/config-handlers.ts',
     find: 'configRollback: { needs: plannedChange,',
     replace:
       'configRollback: { needs: (request) => plannedChange(request.key === undefined ? request : { ...request, dryRun: true }),',

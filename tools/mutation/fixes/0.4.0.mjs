@@ -48,7 +48,7 @@ export const FIXES_0_4 = [
   {
     id: 'reason-shown-to-all',
     breaks: 'a caller reads a setting through an error',
-    file: 'libs/node-service/src/rollouts/shown-reason.ts',
+    file: 'libs/node-service/src/config/readers/shown-reason.ts',
     find: 'if (covers(audience))',
     replace: 'if (true)',
     tests: ['test/e2e/auth/instances-trust.test.ts', '--testNamePattern=text reaches only callers'],

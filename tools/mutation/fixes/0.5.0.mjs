@@ -3,7 +3,7 @@ export const FIXES_0_5 = [
   {
     id: 'secret-field-stored-plain',
     breaks: 'a password is stored in plain text',
-    file: 'libs/node-service/src/secrets/keep-secrets.ts',
+    file: 'libs/node-service/src/config/secrets/keep-secrets.ts',
     find: 'else if (mayHaveFields(value))',
     replace: 'else if (false)',
     tests: ['test/e2e/secrets/secret-fields.test.ts', '--testNamePattern=is refused, and stores nothing'],
@@ -13,7 +13,7 @@ export const FIXES_0_5 = [
   {
     id: 'field-of-secret-stored-plain',
     breaks: 'a password is stored in plain text',
-    file: 'libs/node-service/src/secrets/secret-fields.ts',
+    file: 'libs/node-service/src/config/secrets/secret-fields.ts',
     find: '[key, ...keysAbove(key)].find(',
     replace: '[key].find(',
     tests: ['test/e2e/secrets/secret-fields.test.ts', '--testNamePattern=a key for a field of a secret object'],
@@ -23,7 +23,7 @@ export const FIXES_0_5 = [
   {
     id: 'respelled-secret-stored-plain',
     breaks: 'a password is stored in plain text',
-    file: 'libs/node-service/src/secrets/keep-secrets.ts',
+    file: 'libs/node-service/src/config/secrets/keep-secrets.ts',
     find: 'named.get(other)?.secret !== false',
     replace: 'false',
     tests: ['test/e2e/secrets/secret-copies.test.ts', '--testNamePattern=is encrypted by each set'],
@@ -33,7 +33,7 @@ export const FIXES_0_5 = [
   {
     id: 'diff-shows-future-secret',
     breaks: 'a diff prints a password',
-    file: 'libs/node-service/src/secrets/masked-changes.ts',
+    file: 'libs/node-service/src/config/secrets/masked-changes.ts',
     find: 'if (mask.isEmpty) return changes;',
     replace: 'return changes;',
     tests: ['test/e2e/secrets/secret-fields.test.ts', '--testNamePattern=no diff shows'],
@@ -62,28 +62,28 @@ export const FIXES_0_5 = [
   {
     id: 'silent-voter-counts-as-gone',
     breaks: 'a needed voter stops during an election',
-    file: 'libs/node-service/src/stopping/stop-verdict.ts',
+    file: 'libs/node-service/src/monitoring/health/stop-verdict.ts',
     find: '({ id, isConnected }) => isConnected ||',
     replace: '({ id, report }) => report !== null ||',
-    tests: ['libs/node-service/src/stopping/stop-verdict.test.ts'],
+    tests: ['libs/node-service/src/monitoring/health/stop-verdict.test.ts'],
     undoes: { release: '0.5.0', fix: 'says no for a silent peer, a partial partition or an outdated membership' },
   },
   {
     id: 'unreached-voter-counts-as-gone',
     breaks: 'a needed voter stops in a partial partition',
-    file: 'libs/node-service/src/stopping/stop-verdict.ts',
+    file: 'libs/node-service/src/monitoring/health/stop-verdict.ts',
     find: 'report?.connectedTo.includes(id) === true',
     replace: 'false',
-    tests: ['libs/node-service/src/stopping/stop-verdict.test.ts'],
+    tests: ['libs/node-service/src/monitoring/health/stop-verdict.test.ts'],
     undoes: { release: '0.5.0', fix: 'says no for a silent peer, a partial partition or an outdated membership' },
   },
   {
     id: 'outdated-membership-allows-stop',
     breaks: 'a voter that has not heard of its promotion stops',
-    file: 'libs/node-service/src/stopping/stop-verdict.ts',
+    file: 'libs/node-service/src/monitoring/health/stop-verdict.ts',
     find: 'return isUnconfirmed ?',
     replace: 'return false ?',
-    tests: ['libs/node-service/src/stopping/stop-verdict.test.ts'],
+    tests: ['libs/node-service/src/monitoring/health/stop-verdict.test.ts'],
     undoes: { release: '0.5.0', fix: 'says no for a silent peer, a partial partition or an outdated membership' },
   },
   {
@@ -126,7 +126,7 @@ export const FIXES_0_5 = [
   {
     id: 'write-silent-about-copies',
     breaks: 'a password stays in plain text beside its new secret',
-    file: 'libs/node-service/src/secrets/similar-names/plain-copies.ts',
+    file: 'libs/node-service/src/config/secrets/plain-copies.ts',
     find: 'if (secrets.size > 0)',
     replace: 'if (false)',
     tests: ['test/e2e/secrets/secret-copies.test.ts', '--testNamePattern=names the plain copies'],
@@ -136,7 +136,7 @@ export const FIXES_0_5 = [
   {
     id: 'purge-silent-about-copies',
     breaks: 'a password stays in plain text after its purge',
-    file: 'libs/node-service/src/config/purge.ts',
+    file: 'libs/node-service/src/handlers/purge.ts',
     find: 'warned([], copies)',
     replace: '{}',
     tests: ['test/e2e/secrets/secret-copies.test.ts', '--testNamePattern=names the plain copies'],

@@ -3,7 +3,7 @@ export const FIXES_0_6 = [
   {
     id: 'strict-write-replaces-secret',
     breaks: 'a field that differs from the secret is not refused',
-    file: 'libs/node-service/src/secrets/keep-secrets.ts',
+    file: 'libs/node-service/src/config/secrets/keep-secrets.ts',
     find: 'if (touched.size === 0) return;',
     replace: 'return;',
     tests: ['test/e2e/secrets/secret-fields.test.ts', '--testNamePattern=is refused, and stores nothing'],
@@ -13,7 +13,7 @@ export const FIXES_0_6 = [
   {
     id: 'later-secret-extends',
     breaks: 'a plain write replaces a secret',
-    file: 'libs/node-service/src/secrets/keep-secrets.ts',
+    file: 'libs/node-service/src/config/secrets/keep-secrets.ts',
     find: 'if (holder !== undefined) kept.touched.add(key);',
     replace: '',
     tests: ['test/e2e/secrets/secret-laws.test.ts', '--testNamePattern=after secrets of similar names'],
@@ -91,7 +91,7 @@ export const FIXES_0_6 = [
   {
     id: 'rollout-undoes-a-deletion',
     breaks: 'a running roll-out brings a deleted value back',
-    file: 'libs/node-service/src/config/sync/stepwise/hiding-rollouts.ts',
+    file: 'libs/node-service/src/config/rollouts/hiding-rollouts.ts',
     find: 'if (this.reader.rollouts.running.size === 0) return;',
     replace: 'return;',
     tests: ['test/e2e/sync-laws/rollouts.test.ts', '--testNamePattern=aborts one that would undo'],

@@ -64,10 +64,10 @@ export const FIXES_0_7 = [
   {
     id: 'secret-keys-split',
     breaks: 'no process can read every secret',
-    file: 'libs/node-service/src/secrets/secret-sealer.ts',
+    file: 'libs/node-service/src/cluster/encryption/secret-sealer.ts',
     find: 'this.refuseToSplitKeys();',
     replace: '',
-    tests: ['libs/node-service/src/secrets/secret-sealer.test.ts', '--testNamePattern=has the missing key'],
+    tests: ['libs/node-service/src/cluster/encryption/secret-sealer.test.ts', '--testNamePattern=has the missing key'],
     undoes: { release: '0.7.0', fix: 'A standby that lacked an encryption key' },
   },
   {

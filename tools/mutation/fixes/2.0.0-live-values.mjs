@@ -48,10 +48,10 @@ export const FIXES_2_0_LIVE_VALUES = [
   {
     id: 'object-passes-schema-below',
     breaks: 'a refused value reaches services',
-    file: 'libs/node-service/src/config/schema-checker.ts',
+    file: 'libs/node-service/src/config/commit/schema-checker.ts',
     find: ', ...schemas.below(key)]',
     replace: ']',
-    tests: ['libs/node-service/src/config/validating-proposer.test.ts'],
+    tests: ['libs/node-service/src/config/commit/validating-proposer.test.ts'],
     undoes: { release: '2.0.0', fix: 'fields of an object above its prefix' },
   },
   {

@@ -21,10 +21,10 @@ export const FIXES_2_0_NODES = [
   {
     id: 'wrong-key-writes-secrets',
     breaks: 'the right key cannot read a secret',
-    file: 'libs/node-service/src/secrets/secret-sealer.ts',
+    file: 'libs/node-service/src/cluster/encryption/secret-sealer.ts',
     find: 'this.keyCheck?.assertRight(this);',
     replace: '',
-    tests: ['libs/node-service/src/secrets/active-key-check.test.ts'],
+    tests: ['libs/node-service/src/cluster/encryption/active-key-check.test.ts'],
     undoes: { release: '2.0.0', fix: 'A node with the wrong encryption key' },
   },
   {
@@ -39,7 +39,7 @@ export const FIXES_2_0_NODES = [
   {
     id: 'held-write-overwritten',
     breaks: 'a write that waits for a node to start is replaced by a later one, and acknowledged',
-    file: 'libs/node-service/src/upgrade/serving-barrier.ts',
+    file: 'libs/node-service/src/cluster/upgrade/serving-barrier.ts',
     find: 'const kept = new Uint8Array(command);',
     replace: 'const kept = command;',
     tests: ['test/e2e/auth/replication.test.ts', '--testNamePattern=has not caught up'],

@@ -5,7 +5,7 @@ export const FIXES_2_0_SECRETS = [
   {
     id: 'import-replaces-secret',
     breaks: "a file's default replaces a password",
-    file: 'libs/node-service/src/secrets/imported-secrets.ts',
+    file: 'libs/node-service/src/config/secrets/imported-secrets.ts',
     find: 'if (refused.length === 0) return target;',
     replace: 'if (true) return target;',
     tests: [HISTORIES, '--testNamePattern=an import leaves a secret alone'],
@@ -15,7 +15,7 @@ export const FIXES_2_0_SECRETS = [
   {
     id: 'export-forgets-secrets',
     breaks: 'a copy stores a password in plain text',
-    file: 'libs/node-service/src/config/import-export.ts',
+    file: 'libs/node-service/src/config/edits/import-export.ts',
     find: 'reveal === true ? secretKeys : []',
     replace: '[]',
     tests: [HISTORIES, '--testNamePattern=a copy through a file'],
@@ -34,7 +34,7 @@ export const FIXES_2_0_SECRETS = [
   {
     id: 'history-shows-secret',
     breaks: 'a secret is readable in its history',
-    file: 'libs/node-service/src/secrets/past-secrets.ts',
+    file: 'libs/node-service/src/config/secrets/past-secrets.ts',
     find: 'secrets.lastRevisionOf(each) > modRevision',
     replace: 'false',
     tests: [HISTORIES, '--testNamePattern=the plain past'],

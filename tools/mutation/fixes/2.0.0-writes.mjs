@@ -15,7 +15,7 @@ export const FIXES_2_0_WRITES = [
   {
     id: 'check-misses-a-late-reporter',
     breaks: 'after an outage, a check passes a value that a late instance rejects',
-    file: 'libs/node-service/src/rollouts/rollout-driver.ts',
+    file: 'libs/node-service/src/config/rollouts/rollout-driver.ts',
     find: '!this.awaitsReturn(each, phase)',
     replace: 'true',
     tests: [TEST, '--testNamePattern=reports late'],

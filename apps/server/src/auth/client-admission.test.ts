@@ -8,7 +8,7 @@ import { ANONYMOUS, principalOf, type Principal } from '@latchkey/node-service';
 import type { Socket as ClientSocket } from 'socket.io';
 import { describe, expect, it, vi } from 'vitest';
 import { UNAUTHENTICATED_TIMEOUT_MS } from '../../../../libs/node-service/src/limits/connection-slots.js';
-import { DEFAULT_IDENTITY_LIMITS } from '../../../../libs/node-service/src/limits/limit-options.js';
+import { DEFAULT_IDENTITY_LIMITS } from '../../../../libs/node-service/src/options/limit-options.js';
 import { ADMIN, ADMIN_TOKEN, errorOf, LoneNode } from '../../../../libs/node-service/src/test-support/lone-node.js';
 import { AuthGuard, Caller, OwnGuard, Public, Unthrottled } from './auth.guard.js';
 import { ClientAdmission } from './client-admission.js';

@@ -4,7 +4,7 @@ import { BackupDamaged, BackupEncoder, type BackupRow } from '@latchkey/backup';
 import { nodeId } from '@latchkey/raft';
 import { decodeMeta, key, StateMachine, type Command } from '@latchkey/state-machine';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { LocalLog } from '../../../../libs/node-service/src/lessor/test-support/local-log.js';
+import { LocalLog } from '../../../../libs/node-service/src/leases/lessor/test-support/local-log.js';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
 import { MemoryCheckpointStore, MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '../node/memory-log-store.js';
 import { restoreNode } from './restore-node.js';

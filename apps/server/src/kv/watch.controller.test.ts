@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { ANONYMOUS, MAX_BEHIND_MS, valueAtHand, WatchHub, WatchOpener, type ClusterNode } from '@latchkey/node-service';
 import { logIndex, nodeId, type LogIndex, type NodeId } from '@latchkey/raft';
 import { key, type Command } from '@latchkey/state-machine';
-import { LocalLog } from '../../../../libs/node-service/src/lessor/test-support/local-log.js';
+import { LocalLog } from '../../../../libs/node-service/src/leases/lessor/test-support/local-log.js';
 import { eventually } from '../../../../test/support/eventually.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { OpenStreams } from '../transport/http/open-streams.js';

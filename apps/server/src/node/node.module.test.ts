@@ -1,8 +1,8 @@
 import { NestFactory } from '@nestjs/core';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { LeaseClient, Lessor } from '../../../../libs/node-service/src/lessor/index.js';
+import { LeaseClient, Lessor } from '../../../../libs/node-service/src/leases/lessor/index.js';
 import { Waiters, WatchHub, type NodeService } from '@latchkey/node-service';
-import { HistoryCompactor } from '../../../../libs/node-service/src/history/history-compactor.js';
+import { HistoryCompactor } from '../../../../libs/node-service/src/cluster/history/history-compactor.js';
 import { QueueTimes } from '../../../../libs/node-service/src/locks/queue-times.js';
 import { createLoggers } from '../logging/part-logger.js';
 import { readSettings } from '../settings/read-settings.js';

@@ -1,7 +1,7 @@
 import { leaseId as toLeaseId, prefixRange, type Command, type Need } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
+import { LocalLog, NO_LEADER, OUTCOME_UNKNOWN } from '../leases/lessor/test-support/local-log.js';
 import { needsOfRequest } from '../requests/handlers.js';
 import type { WireError } from '../wire/wire-error.js';
 import { AccessChanges } from './access-changes.js';

@@ -11,7 +11,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { ClusterNode } from '../cluster/cluster-node.js';
-import type { Proposer } from '../cluster/proposer.js';
+import type { Proposer } from '../cluster/log/proposer.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { errorBodyOfRefusal, WireError } from '../wire/wire-error.js';
 import type { AccessChanges } from './access-changes.js';
@@ -19,7 +19,7 @@ import type { ConfiguredTokens } from './configured-tokens.js';
 import { permissionDenied, throwIfDenied, unauthenticated } from './denials.js';
 import { principalOf, type Credentials, type Guard, type Principal } from './principal.js';
 import { wireGrant, wireToken } from './wire-shapes.js';
-import { bodyOf } from '../requests/failures.js';
+import { bodyOf } from '../wire/failures.js';
 
 const NO_NEEDS: readonly Need[] = [];
 const NO_ORIGIN: CommandOrigin = { type: 'none' };

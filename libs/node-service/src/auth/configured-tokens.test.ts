@@ -1,8 +1,8 @@
 import { tokenIdOf } from '@latchkey/state-machine';
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { LocalLog, NO_LEADER } from '../lessor/test-support/local-log.js';
-import { BEAT_MS } from '../standby/election-times.js';
+import { LocalLog, NO_LEADER } from '../leases/lessor/test-support/local-log.js';
+import { BEAT_MS } from '../options/election-times.js';
 import { ConfiguredTokens, tokenHashesOf } from './configured-tokens.js';
 import { principalOf } from './principal.js';
 

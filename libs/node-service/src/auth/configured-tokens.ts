@@ -1,9 +1,9 @@
 import type { Clock, ProcessEntry, Timer } from '@latchkey/replica';
 import { ADMIN_ROLE, CLUSTER_IDENTITY, tokenIdOf, type IssueCommand, type StateReader } from '@latchkey/state-machine';
-import type { Proposer } from '../cluster/proposer.js';
-import type { NodeOptions } from '../node-options.js';
+import type { Proposer } from '../cluster/log/proposer.js';
+import type { NodeOptions } from '../options/node-options.js';
 import type { PartLogger } from '../ports/loggers.js';
-import { BEAT_MS } from '../standby/election-times.js';
+import { BEAT_MS } from '../options/election-times.js';
 import { errorBodyOfReplica } from '../wire/wire-error.js';
 import { principalOf } from './principal.js';
 

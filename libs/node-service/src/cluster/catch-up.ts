@@ -1,9 +1,9 @@
 import type { Clock, Replica, ReplicaPhase } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
-import type { ServingBarrier } from '../upgrade/serving-barrier.js';
-import type { VersionFloor } from '../upgrade/version-floor.js';
+import type { ServingBarrier } from './upgrade/serving-barrier.js';
+import type { VersionFloor } from './upgrade/version-floor.js';
 import { AdmissionWait } from './admission-wait.js';
-import { Listeners } from './listeners.js';
+import { Listeners } from '../runtime/listeners.js';
 import type { NodeEvents } from './node-events.js';
 
 const PAUSE_MS = 50;

@@ -11,10 +11,10 @@ import {
 } from '@latchkey/replica';
 import { CURRENT_BEHAVIOUR, StateMachine, type ApplyResult } from '@latchkey/state-machine';
 import type { PartLogger } from '../ports/loggers.js';
-import { DEFAULT_QUOTA_BYTES, type NodeOptions } from '../node-options.js';
+import { DEFAULT_QUOTA_BYTES, type NodeOptions } from '../options/node-options.js';
 import type { RandomSource } from '../ports/random.js';
 import type { Stores } from '../ports/stores.js';
-import { AppliedState } from './applied-state.js';
+import { AppliedState } from './log/applied-state.js';
 import { CatchUp } from './catch-up.js';
 import { FollowerCheck } from './follower-check.js';
 import { handOver } from './handover.js';
@@ -23,10 +23,10 @@ import {
   LeaderRequestRouter,
   type HandlerName,
   type LeaderRequestHandler,
-} from './leader-request-router.js';
+} from './log/leader-request-router.js';
 import type { NodeEvents } from './node-events.js';
-import { StoreScrubber } from './store-scrubber.js';
-import { PeriodicCheckpoints } from './periodic-checkpoints.js';
+import { StoreScrubber } from './store/store-scrubber.js';
+import { PeriodicCheckpoints } from './store/periodic-checkpoints.js';
 import {
   checkpointOptions,
   knownPeers,
@@ -36,27 +36,27 @@ import {
   REPLICA_LIMITS,
   SOLE_VOTER_LIMITS,
 } from './replica-options.js';
-import { repeatedWrites } from './repeated-writes.js';
-import { refuseInRescue, type Rescue } from './rescue.js';
+import { repeatedWrites } from './log/repeated-writes.js';
+import { refuseInRescue, type Rescue } from './store/rescue.js';
 import { Rest } from './rest.js';
-import { VERSION } from './version.js';
-import { ClusterUpdater } from '../upgrade/cluster-updater.js';
-import { ClusterVersion } from '../upgrade/cluster-version.js';
-import { fenceStores } from '../upgrade/fence-stores.js';
-import { PeerVersions } from '../upgrade/peer-versions.js';
-import { RestoreJump } from '../upgrade/restore-jump.js';
-import { ServingBarrier } from '../upgrade/serving-barrier.js';
-import { VersionFloor } from '../upgrade/version-floor.js';
-import { HistoryReclaimer } from '../history/history-reclaimer.js';
-import { StoreFailures } from '../health/store-failures.js';
-import { StateMismatches } from '../health/state-mismatches.js';
-import { WriteTest } from '../health/write-test.js';
-import { keyChecksOf } from '../secrets/key-agreement.js';
-import { AesGcmCipher } from '../secrets/aes-gcm-cipher.js';
-import { SecretSealer } from '../secrets/secret-sealer.js';
-import { UnreadableSecrets } from '../secrets/unreadable-secrets.js';
-import { QuotaAlarm } from '../quota/quota-alarm.js';
-import { isStoreStalled } from '../standby/standbys.js';
+import { VERSION } from '../runtime/version.js';
+import { ClusterUpdater } from './upgrade/cluster-updater.js';
+import { ClusterVersion } from './upgrade/cluster-version.js';
+import { fenceStores } from './upgrade/fence-stores.js';
+import { PeerVersions } from './upgrade/peer-versions.js';
+import { RestoreJump } from './upgrade/restore-jump.js';
+import { ServingBarrier } from './upgrade/serving-barrier.js';
+import { VersionFloor } from './upgrade/version-floor.js';
+import { HistoryReclaimer } from './history/history-reclaimer.js';
+import { StoreFailures } from './store-failures.js';
+import { StateMismatches } from './state-mismatches.js';
+import { WriteTest } from './store/write-test.js';
+import { keyChecksOf } from './encryption/key-agreement.js';
+import { AesGcmCipher } from './encryption/aes-gcm-cipher.js';
+import { SecretSealer } from './encryption/secret-sealer.js';
+import { UnreadableSecrets } from './encryption/unreadable-secrets.js';
+import { QuotaAlarm } from './store/quota-alarm.js';
+import { isStoreStalled } from '../ports/standbys.js';
 
 export type ReplicaFactory = (options: ReplicaOptions<ApplyResult>) => Replica<ApplyResult>;
 

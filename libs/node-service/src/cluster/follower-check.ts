@@ -1,7 +1,7 @@
 import type { NodeId } from '@latchkey/raft';
 import { ReplicaError, type Clock, type Replica, type Timer } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
-import { Listeners } from './listeners.js';
+import { Listeners } from '../runtime/listeners.js';
 
 const TICK_MS = 500;
 const MIN_PATIENCE_MS = 2_000;

@@ -3,7 +3,7 @@ import { ReplicaError, type ReplicaStatus } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { handOver, type HandoverResult } from './handover.js';
-import { Listeners } from './listeners.js';
+import { Listeners } from '../runtime/listeners.js';
 
 const ELECTION_TIMEOUT_MS = 1_000;
 const [N1, N2, N3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];

@@ -1,7 +1,7 @@
 import type { LogIndex, Membership, NodeId, Role, SnapshotMeta, Term } from '@latchkey/raft';
 import type { RejoinReason, ReplicaObserver } from '@latchkey/replica';
 import type { PartLogger } from '../ports/loggers.js';
-import { Listeners } from './listeners.js';
+import { Listeners } from '../runtime/listeners.js';
 
 type RoleChange = { readonly role: Role; readonly term: Term; readonly leaderId: NodeId | null };
 type Persisted = { readonly entryCount: number; readonly byteCount: number; readonly durationMs: number };

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import type { NodeId, RaftConfig } from '@latchkey/raft';
 import type { CheckpointOptions, CheckpointPatience } from '@latchkey/replica';
-import type { NodeOptions } from '../node-options.js';
+import type { NodeOptions } from '../options/node-options.js';
 import type { RandomSource } from '../ports/random.js';
 
 /**

@@ -1,8 +1,8 @@
 import type { Clock, Replica, Timer } from '@latchkey/replica';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import type { StateMachine } from '@latchkey/state-machine';
-import { Listeners } from './listeners.js';
-import type { RestOptions } from '../node-options.js';
+import { Listeners } from '../runtime/listeners.js';
+import type { RestOptions } from '../options/node-options.js';
 
 /** Half a minute leaves the log and the history to peers and watchers that were away for a restart. */
 export const DEFAULT_REST: RestOptions = {

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ConnectionSlots } from './connection-slots.js';
-import { DEFAULT_IDENTITY_LIMITS } from './limit-options.js';
+import { DEFAULT_IDENTITY_LIMITS } from '../options/limit-options.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

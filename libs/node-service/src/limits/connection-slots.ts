@@ -2,7 +2,7 @@ import type { ErrorBody } from '@latchkey/contracts';
 import type { Clock, Timer } from '@latchkey/replica';
 import type { AccessControl } from '../auth/access-control.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
-import { limitReached, type IdentityLimitOptions } from './limit-options.js';
+import { limitReached, type IdentityLimitOptions } from '../options/limit-options.js';
 import { RequestRates } from './request-rates.js';
 
 export const UNAUTHENTICATED_TIMEOUT_MS = 10_000;

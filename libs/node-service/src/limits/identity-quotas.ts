@@ -3,7 +3,12 @@ import { maxReportUnits, unitsOfReport, type Command, type StateReader } from '@
 import type { AccessControl } from '../auth/access-control.js';
 import type { Principal } from '../auth/principal.js';
 import { bytesOfText } from '../wire/key-text.js';
-import { DEFAULT_IDENTITY_LIMITS, holdLimitReached, limitReached, type IdentityLimitOptions } from './limit-options.js';
+import {
+  DEFAULT_IDENTITY_LIMITS,
+  holdLimitReached,
+  limitReached,
+  type IdentityLimitOptions,
+} from '../options/limit-options.js';
 
 /** Timed holds leave the rest of an identity's leases to sessions, without which no process could release one. */
 const HOLDS_SHARE = 0.9;

@@ -1,7 +1,7 @@
 import type { ErrorBody, OperationName } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { leaseId, type StateReader } from '@latchkey/state-machine';
-import { limitReached } from './limit-options.js';
+import { limitReached } from '../options/limit-options.js';
 
 /** The shortest delay that a refusal asks for. It is long enough that a client retries in batches. */
 const MIN_RETRY_AFTER_MS = 100;

@@ -4,7 +4,7 @@ import { atOnce } from '@latchkey/scheduler';
 import { leaseId, MAX_LEASES_FOR_HOLDS, type Need, type Outcome } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { grant, put } from '../../../state-machine/src/test-support/commands.js';
-import { NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
+import { NO_LEADER, OUTCOME_UNKNOWN } from '../leases/lessor/test-support/local-log.js';
 import { TOO_MANY_HOLDS } from '../wire/wire-error.js';
 import { codeOf, HOLDER, NAME, WAIT_MS, WAITER, world } from './test-support/lock-world.js';
 import { Waiters } from './waiters.js';

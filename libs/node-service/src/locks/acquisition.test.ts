@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { errorBody } from '@latchkey/contracts';
 import { atOnce } from '@latchkey/scheduler';
-import { NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
+import { NO_LEADER, OUTCOME_UNKNOWN } from '../leases/lessor/test-support/local-log.js';
 import { codeOf, HOLDER, NAME, WAIT_MS, WAITER, world } from './test-support/lock-world.js';
 
 const LONG_OUTAGE_MS = 10_000;

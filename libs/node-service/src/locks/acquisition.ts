@@ -12,7 +12,7 @@ import {
   type QueueEntryInfo,
   type StateReader,
 } from '@latchkey/state-machine';
-import type { BatchResult } from '../cluster/proposer.js';
+import type { BatchResult } from '../cluster/log/proposer.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { errorBodyOfRefusal, errorBodyOfReplica, TOO_MANY_HOLDS } from '../wire/wire-error.js';
 import { leaveQueue } from './leave-queue.js';

@@ -2,7 +2,7 @@ import { errorBody, type ErrorBody, type ResultOf, type WatchMessage } from '@la
 import { eachInSteps, MESSAGE_WORK, type Steps } from '@latchkey/scheduler';
 import type { ApplyResult, LeaseId, StateReader } from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
-import { leaseNotFound } from '../requests/failures.js';
+import { leaseNotFound } from '../wire/failures.js';
 import { SharedMessage } from '../watch/shared-message.js';
 
 type HoldWatch = {

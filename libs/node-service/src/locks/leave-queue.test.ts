@@ -2,7 +2,7 @@ import { ReplicaError } from '@latchkey/replica';
 import { leaseId, type Command, type QueueEntryId } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { NO_LEADER, OUTCOME_UNKNOWN } from '../lessor/test-support/local-log.js';
+import { NO_LEADER, OUTCOME_UNKNOWN } from '../leases/lessor/test-support/local-log.js';
 import { leaveQueue } from './leave-queue.js';
 
 const LEASE = leaseId('00000000000000a1');

@@ -1,6 +1,6 @@
 import { ReplicaError, type Clock } from '@latchkey/replica';
 import type { Command, Outcome, StateReader } from '@latchkey/state-machine';
-import type { BatchResult } from '../cluster/proposer.js';
+import type { BatchResult } from '../cluster/log/proposer.js';
 import type { QueueEntryId } from './queue-entry-key.js';
 import type { Waiters } from './waiters.js';
 import { leaveCommand } from './lock-command.js';

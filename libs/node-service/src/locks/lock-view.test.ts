@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { atOnce } from '@latchkey/scheduler';
 import { leaseId } from '@latchkey/state-machine';
-import { LocalLog } from '../lessor/test-support/local-log.js';
+import { LocalLog } from '../leases/lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { LockView } from './lock-view.js';
 import { QueueTimes } from './queue-times.js';

@@ -18,7 +18,7 @@ import {
   type QueueEntryInfo,
   type StateReader,
 } from '@latchkey/state-machine';
-import { instanceFields, type InstanceField } from '../instances/wire-instance.js';
+import { instanceFields, type InstanceField } from '../wire/wire-instance.js';
 import { queueNames } from '../kv/pages.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { MAX_LOCK_VALUE_BYTES } from './lock-command.js';

@@ -1,7 +1,7 @@
 import { atOnce } from '@latchkey/scheduler';
 import { describe, expect, it } from 'vitest';
 import { key, leaseId, type Command, type LeaseId } from '@latchkey/state-machine';
-import { LocalLog } from '../lessor/test-support/local-log.js';
+import { LocalLog } from '../leases/lessor/test-support/local-log.js';
 import { entryKey } from './queue-entry-key.js';
 import { QueueTimes } from './queue-times.js';
 

@@ -1,7 +1,7 @@
 import type { WireQueueEntry } from '@latchkey/contracts';
 import { ReplicaError } from '@latchkey/replica';
 import { leaseId } from '@latchkey/state-machine';
-import type { LeaseClient } from '../lessor/index.js';
+import type { LeaseClient } from '../leases/lessor/index.js';
 
 /**
  * Adds `remainingMs` to the timed holds among the entries of a new response, in place, and returns that response. Only the

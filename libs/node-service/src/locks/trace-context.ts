@@ -1,7 +1,7 @@
 import { MAX_BLOCKERS, type WireBlocker } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { valueOfHold, type LeaseId, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
-import { lastInstanceOf } from '../instances/wire-instance.js';
+import { lastInstanceOf } from '../wire/wire-instance.js';
 
 /**
  * Matches the trace context, which `lockValue` writes last so that it is found without parsing the owner. An owner's

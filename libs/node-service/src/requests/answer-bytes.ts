@@ -9,7 +9,7 @@ import type {
   WireQueueEntry,
   WireRecord,
 } from '@latchkey/contracts';
-import { instanceBytes } from '../instances/wire-instance.js';
+import { instanceBytes } from '../wire/wire-instance.js';
 
 const RECORD_OVERHEAD_BYTES = 128;
 const PART_BYTES = 8;

@@ -14,7 +14,7 @@ import type { RequestExecutor } from './request-executor.js';
 import type { Acquisition } from '../locks/acquisition.js';
 import type { WatchOpener } from '../watch/watch-opener.js';
 import { answerBytes } from './answer-bytes.js';
-import type { RolloutWatches } from '../rollouts/rollout-watches.js';
+import type { RolloutWatches } from '../config/rollouts/rollout-watches.js';
 import { ClientConnection } from './client-connection.js';
 import type { EvictionWatches } from '../locks/eviction-watches.js';
 import { OPEN_ACCESS } from '../test-support/open-access.js';

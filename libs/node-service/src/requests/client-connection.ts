@@ -24,14 +24,14 @@ import { answerBytes, refusalBytes } from './answer-bytes.js';
 import type { EvictionWatch, EvictionWatches } from '../locks/eviction-watches.js';
 import type { AccessControl } from '../auth/access-control.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
-import type { LoadGate } from '../early-renewals/load-gate.js';
+import type { LoadGate } from '../leases/early-renewals/load-gate.js';
 import type { ConnectionSlot } from '../limits/connection-slots.js';
 import { isEssential, isProbe } from '../limits/request-rates.js';
-import type { RolloutWatch, RolloutWatches } from '../rollouts/rollout-watches.js';
-import { PAUSE_WATCHES_BYTES, UnreadOutput } from './unread-output.js';
+import type { RolloutWatch, RolloutWatches } from '../config/rollouts/rollout-watches.js';
+import { PAUSE_WATCHES_BYTES, UnreadOutput } from '../call/unread-output.js';
 import { throwIfDenied } from '../auth/denials.js';
 import type { HoldWatches } from '../locks/hold-watches.js';
-import { keepAliveBody } from './failures.js';
+import { keepAliveBody } from '../wire/failures.js';
 import { needsOfRequest } from './handlers.js';
 
 type Response = ResponseFrame[number];

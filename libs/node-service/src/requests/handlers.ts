@@ -1,16 +1,16 @@
 import type { ClientRequest, ClientResult, ErrorBody, OperationName, OPERATIONS } from '@latchkey/contracts';
 import type { Command, LeaseId, Need, Outcome } from '@latchkey/state-machine';
-import { CLUSTER_HANDLERS } from '../cluster/handlers.js';
-import { CONFIG_HANDLERS } from '../config/handlers.js';
-import { INSTANCE_HANDLERS } from '../instances/handlers.js';
-import { PROBLEM_HANDLERS } from '../problems/handlers.js';
-import { KV_HANDLERS } from '../kv/handlers.js';
-import { LEASE_HANDLERS } from '../leases/handlers.js';
-import { LOCK_HANDLERS } from '../locks/handlers.js';
+import { CLUSTER_HANDLERS } from '../handlers/cluster-handlers.js';
+import { CONFIG_HANDLERS } from '../handlers/config-handlers.js';
+import { INSTANCE_HANDLERS } from '../handlers/instance-handlers.js';
+import { PROBLEM_HANDLERS } from '../handlers/problem-handlers.js';
+import { KV_HANDLERS } from '../handlers/kv-handlers.js';
+import { LEASE_HANDLERS } from '../handlers/lease-handlers.js';
+import { LOCK_HANDLERS } from '../handlers/lock-handlers.js';
 import { errorOfRefused, hasIfRevision, usedBefore } from '../wire/recalled-outcome.js';
 import { WireError } from '../wire/wire-error.js';
-import type { CommandHandler, DirectHandler, Handlers, ReadHandler, RunHandler } from './handler.js';
-import { ROLLOUT_HANDLERS } from '../rollouts/handlers.js';
+import type { CommandHandler, DirectHandler, Handlers, ReadHandler, RunHandler } from '../handlers/handler.js';
+import { ROLLOUT_HANDLERS } from '../handlers/rollout-handlers.js';
 
 const HANDLERS = {
   ...KV_HANDLERS,

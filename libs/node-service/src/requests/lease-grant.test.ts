@@ -1,9 +1,9 @@
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { ClientResult, ErrorBody } from '@latchkey/contracts';
-import { answerQuestion, LeaseClient, Lessor } from '../lessor/index.js';
+import { answerQuestion, LeaseClient, Lessor } from '../leases/lessor/index.js';
 import { leaseId, MAX_LEASES } from '@latchkey/state-machine';
-import { LocalLog, NO_LEADER } from '../lessor/test-support/local-log.js';
+import { LocalLog, NO_LEADER } from '../leases/lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { leaseIdOfKey } from '../leases/new-lease-id.js';
 import { RequestExecutor, type ExecutorParts } from './request-executor.js';

@@ -1,9 +1,9 @@
 import { StateMachine } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
-import { SystemClock } from '../cluster/system-clock.js';
+import { SystemClock } from '../runtime/system-clock.js';
 import { ANONYMOUS } from '../auth/principal.js';
 import { OPEN_ACCESS } from '../test-support/open-access.js';
-import type { HandlerParts } from './handler.js';
+import type { HandlerParts } from '../handlers/handler.js';
 import type { RequestWith } from './handlers.js';
 import { ReadRequests } from './read-requests.js';
 

@@ -3,12 +3,12 @@ import { schedulerOf, type Scheduler, type Steps } from '@latchkey/scheduler';
 import type { AccessControl } from '../auth/access-control.js';
 import { throwIfDenied } from '../auth/denials.js';
 import type { Principal } from '../auth/principal.js';
-import { readKey } from '../kv/reads.js';
+import { readKey } from '../handlers/kv-reads.js';
 import { wireError } from '../wire/wire-error.js';
-import { bodyOf } from './failures.js';
-import type { HandlerParts } from './handler.js';
+import { bodyOf } from '../wire/failures.js';
+import type { HandlerParts } from '../handlers/handler.js';
 import { handlerOf, needsOfRequest, type RequestWith } from './handlers.js';
-import type { ReadSink } from './read-sink.js';
+import type { ReadSink } from '../call/read-sink.js';
 
 /**
  * The first half of a frame's reads, but at least this many, is sent while the other half is read. The client would

@@ -3,14 +3,14 @@ import { schedulerOf, TURN_MS } from '@latchkey/scheduler';
 import { describe, expect, it, vi } from 'vitest';
 import { microtasksDone, VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { ANONYMOUS } from '../auth/principal.js';
-import { PastValues } from '../history/past-values.js';
-import { NO_LEADER } from '../lessor/test-support/local-log.js';
+import { PastValues } from '../cluster/history/past-values.js';
+import { NO_LEADER } from '../leases/lessor/test-support/local-log.js';
 import { ColdLog } from '../test-support/cold-log.js';
 import { OPEN_ACCESS } from '../test-support/open-access.js';
 import { WireError } from '../wire/wire-error.js';
 import type { RequestWith } from './handlers.js';
 import { ReadRequests } from './read-requests.js';
-import type { ReadSink } from './read-sink.js';
+import type { ReadSink } from '../call/read-sink.js';
 
 type Read = RequestWith<'read'>;
 

@@ -2,7 +2,7 @@ import type { ClientRequest } from '@latchkey/contracts';
 import type { ProposeOptions } from '@latchkey/replica';
 import { leaseId, type Command } from '@latchkey/state-machine';
 import { describe, expect, it } from 'vitest';
-import { LocalLog } from '../lessor/test-support/local-log.js';
+import { LocalLog } from '../leases/lessor/test-support/local-log.js';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { LockView } from '../locks/lock-view.js';
 import { QueueTimes } from '../locks/queue-times.js';

@@ -14,27 +14,27 @@ import {
   type RefusalCode,
 } from '@latchkey/state-machine';
 import { Acquisition, type AcquisitionParts } from '../locks/acquisition.js';
-import { remainingSince } from '../leases/handlers.js';
+import { remainingSince } from '../handlers/lease-handlers.js';
 import type { RandomSource } from '../ports/random.js';
-import type { HandlerParts } from './handler.js';
+import type { HandlerParts } from '../handlers/handler.js';
 import { leaseIdOfKey, randomLeaseId } from '../leases/new-lease-id.js';
-import type { BatchResult, Proposer } from '../cluster/proposer.js';
+import type { BatchResult, Proposer } from '../cluster/log/proposer.js';
 import { answerOf, commandOf, handlerOf, isHandledBy, needsOfRequest, type RequestWith } from './handlers.js';
 import { TOO_MANY_LEASES } from '../wire/wire-error.js';
-import { quotaExceeded } from '../quota/quota-alarm.js';
+import { quotaExceeded } from '../cluster/store/quota-alarm.js';
 import type { AccessControl } from '../auth/access-control.js';
 import { throwIfDenied } from '../auth/denials.js';
 import { ANONYMOUS, type Principal } from '../auth/principal.js';
-import type { EarlyRenewals } from '../early-renewals/early-renewals.js';
-import { LOADING } from '../early-renewals/load-gate.js';
+import type { EarlyRenewals } from '../leases/early-renewals/early-renewals.js';
+import { LOADING } from '../leases/early-renewals/load-gate.js';
 import type { IdentityQuotas } from '../limits/identity-quotas.js';
 import { ReadRequests } from './read-requests.js';
-import type { ReadSink } from './read-sink.js';
+import type { ReadSink } from '../call/read-sink.js';
 import { Review } from '../config/planner/review.js';
-import { isQuestionId } from '../config/write-check/questions.js';
-import { rejectingMasks } from '../secrets/masked-readers.js';
-import { endOfBatch } from '../cluster/batch-weight.js';
-import { bodyOf, keepAliveBody, leaseNotFound } from './failures.js';
+import { isQuestionId } from '../config/readers/questions.js';
+import { rejectingMasks } from '../config/secrets/masked-readers.js';
+import { endOfBatch } from '../cluster/log/batch-weight.js';
+import { bodyOf, keepAliveBody, leaseNotFound } from '../wire/failures.js';
 
 export type RequestOrigin =
   | { readonly type: 'none' }

@@ -1,18 +1,18 @@
 import type { Clock, ProcessEntry, ProcessState, Roster, RosterView } from '@latchkey/replica';
-import { Listeners } from '../cluster/listeners.js';
-import { RESCUING } from '../cluster/rescue.js';
+import { Listeners } from '../runtime/listeners.js';
+import { RESCUING } from '../cluster/store/rescue.js';
 import type { PartLogger } from '../ports/loggers.js';
 import type { RandomSource } from '../ports/random.js';
-import { whyKeyIsMissing } from '../secrets/key-agreement.js';
+import { whyKeyIsMissing } from '../cluster/encryption/key-agreement.js';
 import type { CandidateNode, ElectionHost, Route } from './election-host.js';
-import { CLAIM_PAUSE_MS, EAGER_BEAT_MS, HANDOVER_MS } from './election-times.js';
+import { CLAIM_PAUSE_MS, EAGER_BEAT_MS, HANDOVER_MS } from '../options/election-times.js';
 import { Heartbeat } from './heartbeat.js';
 import { LoginChecks } from './login-checks.js';
 import type { NodeFacts } from './node-facts.js';
 import { ReturnLinks } from './return-links.js';
 import { RosterWatch } from './roster-watch.js';
 import { readinessOf, type Stance } from './stance.js';
-import type { KnownProcess, Standbys } from './standbys.js';
+import type { KnownProcess, Standbys } from '../ports/standbys.js';
 import { isDamage, isTransient } from './store-errors.js';
 import { Succession } from './succession.js';
 

@@ -7,7 +7,7 @@ import {
   SILENCE_MS,
   SLOW_BEAT_MS,
   SLOW_SPELL_MS,
-} from './election-times.js';
+} from '../options/election-times.js';
 
 export type HeartbeatParts = {
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 import type { Clock } from '@latchkey/replica';
-import type { KnownProcess, Standbys } from './standbys.js';
+import type { KnownProcess, Standbys } from '../ports/standbys.js';
 
 /** Long enough for a standby's next heartbeat, and for a caller that asks every few seconds. */
 const WANTED_MS = 5_000;

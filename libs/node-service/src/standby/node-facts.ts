@@ -1,5 +1,5 @@
 import type { ClusterNode } from '../cluster/cluster-node.js';
-import type { KeyIds } from '../secrets/unreadable-secrets.js';
+import type { KeyIds } from '../cluster/encryption/unreadable-secrets.js';
 
 /** What an `Election` needs to know of a node that has started. */
 export type NodeFacts = {

@@ -1,9 +1,9 @@
 import type { ProcessEntry } from '@latchkey/replica';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
 import { tokenHashesOf } from '../auth/configured-tokens.js';
-import { VERSION } from '../cluster/version.js';
-import type { NodeOptions } from '../node-options.js';
-import { keyChecksOf } from '../secrets/key-agreement.js';
+import { VERSION } from '../runtime/version.js';
+import type { NodeOptions } from '../options/node-options.js';
+import { keyChecksOf } from '../cluster/encryption/key-agreement.js';
 
 /** What a process tells the others about its build and settings. */
 export function processBuildOf(

@@ -1,6 +1,6 @@
 import type { ListedProcess } from '@latchkey/replica';
 import { expect, it } from 'vitest';
-import { FORGET_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from './election-times.js';
+import { FORGET_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from '../options/election-times.js';
 import { RosterWatch } from './roster-watch.js';
 import { named } from './test-support/election-world.js';
 

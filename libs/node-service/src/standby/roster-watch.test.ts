@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ListedProcess, ProcessState, RosterView } from '@latchkey/replica';
-import { BEAT_MS, FORGET_MS, LOADING_SILENCE_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from './election-times.js';
+import { BEAT_MS, FORGET_MS, LOADING_SILENCE_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from '../options/election-times.js';
 import { RosterWatch } from './roster-watch.js';
 
 const viewOf = (state: ProcessState, rest: Partial<ListedProcess> = {}): RosterView => ({

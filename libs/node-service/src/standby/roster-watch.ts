@@ -1,6 +1,6 @@
 import type { ListedProcess, RosterView } from '@latchkey/replica';
-import { BEAT_MS, FORGET_MS, LOADING_SILENCE_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from './election-times.js';
-import type { Liveness } from './standbys.js';
+import { BEAT_MS, FORGET_MS, LOADING_SILENCE_MS, SILENCE_MS, UNLINKED_SILENCE_MS } from '../options/election-times.js';
+import type { Liveness } from '../ports/standbys.js';
 
 type Pulse = {
   readonly heartbeat: string | null;

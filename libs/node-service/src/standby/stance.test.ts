@@ -1,6 +1,6 @@
 import type { ListedProcess } from '@latchkey/replica';
 import { describe, expect, it } from 'vitest';
-import { DEFER_MS, DEPLOY_MS, ONE_WAY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from './election-times.js';
+import { DEFER_MS, DEPLOY_MS, ONE_WAY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from '../options/election-times.js';
 import { readinessOf, stanceOf, type Situation, type Stance } from './stance.js';
 
 type Traits = Partial<ListedProcess>;

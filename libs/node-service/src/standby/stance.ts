@@ -1,7 +1,7 @@
 import type { DataFacts, ListedProcess, ProcessEntry } from '@latchkey/replica';
-import { whyKeyIsMissing } from '../secrets/key-agreement.js';
+import { whyKeyIsMissing } from '../cluster/encryption/key-agreement.js';
 import type { Readiness } from './election-host.js';
-import { DEFER_MS, DEPLOY_MS, ONE_WAY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from './election-times.js';
+import { DEFER_MS, DEPLOY_MS, ONE_WAY_MS, ONLY_COPY_MS, TAKE_BACK_MS } from '../options/election-times.js';
 
 /** What a process without the claim does about it. */
 export type Stance =

@@ -1,6 +1,6 @@
 import type { ListedProcess } from '@latchkey/replica';
 import { expect, it } from 'vitest';
-import type { KeyCheck } from '../upgrade/peer-versions.js';
+import type { KeyCheck } from '../cluster/upgrade/peer-versions.js';
 import { Succession } from './succession.js';
 
 const A = { id: 'a', check: 'first' };

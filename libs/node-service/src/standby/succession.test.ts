@@ -8,7 +8,7 @@ import {
   TAKE_BACK_MS,
   TRIALS_AFTER_MS,
   UNREACHABLE_MS,
-} from './election-times.js';
+} from '../options/election-times.js';
 import type { Stance } from './stance.js';
 import { Succession, type Outlook } from './succession.js';
 

@@ -1,6 +1,6 @@
 import type { DataFacts, ListedProcess, ProcessEntry } from '@latchkey/replica';
-import { whyKeyIsMissing } from '../secrets/key-agreement.js';
-import { TRIALS_AFTER_MS, UNREACHABLE_MS } from './election-times.js';
+import { whyKeyIsMissing } from '../cluster/encryption/key-agreement.js';
+import { TRIALS_AFTER_MS, UNREACHABLE_MS } from '../options/election-times.js';
 import type { NodeFacts } from './node-facts.js';
 import { stanceOf, type Stance } from './stance.js';
 

@@ -1,6 +1,6 @@
 import type { StorePreview } from '@latchkey/replica';
 import type { ClusterNode } from '../cluster/cluster-node.js';
-import type { EarlyRenewals } from '../early-renewals/early-renewals.js';
+import type { EarlyRenewals } from '../leases/early-renewals/early-renewals.js';
 
 /** What a process does for the load of the store that it has claimed. */
 export type TakeoverSteps = {

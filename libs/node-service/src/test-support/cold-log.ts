@@ -1,5 +1,5 @@
 import { key, StateMachine, type Command } from '@latchkey/state-machine';
-import { LocalLog } from '../lessor/test-support/local-log.js';
+import { LocalLog } from '../leases/lessor/test-support/local-log.js';
 
 /** The size of a value, large enough that it leaves memory when it is old. */
 const VALUE_BYTES = 100;

@@ -5,8 +5,8 @@ import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { PeerNetwork } from '../../../testing/src/peer-network.js';
 import { TestNode } from '../../../testing/src/test-node.js';
 import { ANONYMOUS, principalOf, type Principal } from '../auth/principal.js';
-import type { NodeService } from '../create-node-service.js';
-import type { NodeOptions } from '../node-options.js';
+import type { NodeService } from '../assembly/create-node-service.js';
+import type { NodeOptions } from '../options/node-options.js';
 import type { AnswerSink, RequestOrigin } from '../requests/request-executor.js';
 import { WireError } from '../wire/wire-error.js';
 

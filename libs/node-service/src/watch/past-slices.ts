@@ -9,7 +9,7 @@ import {
 } from '@latchkey/state-machine';
 import { EventBatch } from './event-batch.js';
 import { groupId } from './live-watches.js';
-import type { ValueOf } from '../history/past-values.js';
+import type { ValueOf } from '../cluster/history/past-values.js';
 import { eventMessages, type MatchedRevision, type SharedMessage } from './shared-message.js';
 import type { Watch } from './watch.js';
 

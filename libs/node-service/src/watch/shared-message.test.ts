@@ -3,7 +3,7 @@ import { revision, type Command } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { del, put, txn } from '../../../state-machine/src/test-support/commands.js';
 import { TestMachine } from '../../../state-machine/src/test-support/test-machine.js';
-import { valueAtHand } from '../history/past-values.js';
+import { valueAtHand } from '../cluster/history/past-values.js';
 import { eventMessages, LARGE_MESSAGE_BYTES, MAX_WATCH_MESSAGE_BYTES, SharedMessage } from './shared-message.js';
 
 const KIB = 1_024;

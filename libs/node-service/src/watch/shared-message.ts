@@ -3,7 +3,7 @@ import type { Steps } from '@latchkey/scheduler';
 import { pastValueBytes, type PastKeyEvent, type PastRecord } from '@latchkey/state-machine';
 import { textOfBytes } from '../wire/key-text.js';
 import { wireRecord } from '../wire/wire-record.js';
-import { valueAtHand, type ValueOf } from '../history/past-values.js';
+import { valueAtHand, type ValueOf } from '../cluster/history/past-values.js';
 
 /** The events of one revision that match a watch. */
 export type MatchedRevision = { readonly revision: number; readonly events: readonly PastKeyEvent[] };

@@ -3,7 +3,7 @@ import type { WatchMessage } from '@latchkey/contracts';
 import { LogStoreError } from '@latchkey/replica';
 import { prefixRange, revision } from '@latchkey/state-machine';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
-import { PastValues } from '../history/past-values.js';
+import { PastValues } from '../cluster/history/past-values.js';
 import { ColdLog, longValue } from '../test-support/cold-log.js';
 import type { WatchSink } from './watch.js';
 import { MAX_READING_WATCHES, WatchHub } from './watch-hub.js';

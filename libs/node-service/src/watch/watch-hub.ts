@@ -10,7 +10,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import { errorBodyOfRefusal, errorBodyOfReplica } from '../wire/wire-error.js';
-import { valueAtHand, type PastValues, type ValueOf } from '../history/past-values.js';
+import { valueAtHand, type PastValues, type ValueOf } from '../cluster/history/past-values.js';
 import { AccessChecks } from './access-checks.js';
 import { Delivery } from './delivery.js';
 import { EventBatch } from './event-batch.js';

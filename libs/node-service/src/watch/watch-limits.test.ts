@@ -1,7 +1,7 @@
 import { LogStoreError } from '@latchkey/replica';
 import { key, prefixRange, singleKey, type ApplyResult } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
-import { PastValues } from '../history/past-values.js';
+import { PastValues } from '../cluster/history/past-values.js';
 import { EventBatch } from './event-batch.js';
 import { MAX_HOLD_MS, MAX_LARGE_SEND_BYTES } from './large-sends.js';
 import { LARGE_MESSAGE_BYTES } from './shared-message.js';

@@ -1,6 +1,6 @@
 import { errorBody, type ErrorBody, type WatchRequest } from '@latchkey/contracts';
 import { describe, expect, it, vi } from 'vitest';
-import { NO_LEADER } from '../lessor/test-support/local-log.js';
+import { NO_LEADER } from '../leases/lessor/test-support/local-log.js';
 import { Client, SteppedHub } from './test-support/stepped-hub.js';
 import { needsOfWatch, WatchOpener } from './watch-opener.js';
 

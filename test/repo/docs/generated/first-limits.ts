@@ -3,7 +3,7 @@ import { MAX_CHECKPOINT_BYTES } from '../../../../apps/sdk/src/jobs/checkpoint-w
 import { MAX_PARTITIONS } from '../../../../apps/sdk/src/partitions/partition-options.js';
 import * as contracts from '../../../../libs/contracts/src/limits.js';
 import { MAX_WATCHES_PER_CONNECTION } from '../../../../libs/contracts/src/protocol.js';
-import { MAX_RANGE_BYTES, MAX_RANGE_RECORDS } from '../../../../libs/node-service/src/kv/reads.js';
+import { MAX_RANGE_BYTES, MAX_RANGE_RECORDS } from '../../../../libs/node-service/src/handlers/kv-reads.js';
 import { DEFAULT_KEPT_VERSIONS } from '../../../../libs/state-machine/src/config/config-history.js';
 import { defaults, limit, size, time, type Limit } from './figures.js';
 

@@ -1,7 +1,7 @@
 import { usageError } from '../../../../apps/cli/src/cli-error.js';
 import { assertSettingNames } from '../../../../apps/cli/src/cluster/setting-names.js';
 import { SECRET_VARIABLES, type VariableName } from '../../../../apps/server/src/settings/environment.js';
-import { MAX_HISTORY_BYTES } from '../../../../libs/node-service/src/create-node-service.js';
+import { MAX_HISTORY_BYTES } from '../../../../libs/node-service/src/assembly/create-node-service.js';
 import { MAX_VOTERS } from '../../../../libs/raft/src/membership/membership.js';
 import { defaults, size, time } from './figures.js';
 import { code, table } from './markdown.js';

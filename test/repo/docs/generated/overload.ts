@@ -17,10 +17,10 @@ import { MAX_WAIT_MS } from '../../../../apps/server/src/transport/uploads/uploa
 import * as contracts from '../../../../libs/contracts/src/limits.js';
 import * as protocol from '../../../../libs/contracts/src/protocol.js';
 import { MAX_UNCOMMITTED_BYTES, REPLICA_LIMITS } from '../../../../libs/node-service/src/cluster/replica-options.js';
-import { MAX_RUNNING_REQUESTS } from '../../../../libs/node-service/src/config/handlers.js';
-import { MAX_JOB_BYTES, MAX_WAITING_BYTES } from '../../../../libs/node-service/src/config/schema-checker.js';
+import { MAX_RUNNING_REQUESTS } from '../../../../libs/node-service/src/handlers/config-handlers.js';
+import { MAX_JOB_BYTES, MAX_WAITING_BYTES } from '../../../../libs/node-service/src/config/commit/schema-checker.js';
 import { UNAUTHENTICATED_TIMEOUT_MS } from '../../../../libs/node-service/src/limits/connection-slots.js';
-import { DISCONNECT_BYTES, REFUSE_READS_BYTES } from '../../../../libs/node-service/src/requests/unread-output.js';
+import { DISCONNECT_BYTES, REFUSE_READS_BYTES } from '../../../../libs/node-service/src/call/unread-output.js';
 import { MAX_HOLD_MS, MAX_LARGE_SEND_BYTES } from '../../../../libs/node-service/src/watch/large-sends.js';
 import { LARGE_MESSAGE_BYTES } from '../../../../libs/node-service/src/watch/shared-message.js';
 import { MAX_BEHIND_MS, MAX_BEHIND_REVISIONS } from '../../../../libs/node-service/src/watch/watch-hub.js';

@@ -11,6 +11,7 @@ sources:
   - libs/node-service/src/auth/configured-tokens.ts
   - libs/node-service/src/auth/principal.ts
 tests:
+  - libs/node-service/src/assembly/attach-access
   - libs/state-machine/src/auth/
   - libs/node-service/src/auth/
 accepted:

@@ -1,5 +1,5 @@
 sources:
-  - libs/node-service/src/early-renewals/early-renewals.ts
+  - libs/node-service/src/leases/early-renewals/early-renewals.ts
   - libs/node-service/src/requests/read-requests.ts
   - libs/replica/src/apply/applied-waiters.ts
   - libs/replica/src/driver/run-reports.ts
@@ -7,7 +7,7 @@ sources:
   - libs/replica/src/requests/read-rounds.ts
 tests:
   - libs/node-service/src/requests/read-
-  - libs/node-service/src/early-renewals/
+  - libs/node-service/src/leases/early-renewals/
   - libs/replica/src/apply/applied-waiters
   - libs/replica/src/driver/run-reports
   - libs/replica/src/persistence/claim-checks
@@ -42,7 +42,7 @@ accepted:
     - equivalent: Only narrows the type. It was checked just before.
       mutants:
         - logStore.confirmClaim?.() → logStore.confirmClaim()
-  libs/node-service/src/early-renewals/early-renewals.ts:
+  libs/node-service/src/leases/early-renewals/early-renewals.ts:
     - equivalent: Only narrows the type. Without a run, the time beside it is null too.
       mutants:
         - run === null → false (2)

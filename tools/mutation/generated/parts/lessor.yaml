@@ -1,9 +1,9 @@
 sources:
-  - libs/node-service/src/lessor/
+  - libs/node-service/src/leases/lessor/
 tests:
-  - libs/node-service/src/lessor/
+  - libs/node-service/src/leases/lessor/
 accepted:
-  libs/node-service/src/lessor/due-queue.ts:
+  libs/node-service/src/leases/lessor/due-queue.ts:
     - equivalent: Only the root has no parent, so each of the two checks implies the other.
       mutants:
         - 'position > 0 → position >= 0'
@@ -17,7 +17,7 @@ accepted:
       mutants:
         - 'last !== undefined → true'
         - 'left !== undefined → true'
-  libs/node-service/src/lessor/lease-client.ts:
+  libs/node-service/src/leases/lessor/lease-client.ts:
     - equivalent: The first window has ended at time 0, so the first renewal replaces it.
       mutants:
         - 'false → true'
@@ -31,7 +31,7 @@ accepted:
       mutants:
         - probes.length > 0 → true
         - probes.length > 0 → probes.length >= 0
-  libs/node-service/src/lessor/lessor.ts:
+  libs/node-service/src/leases/lessor/lessor.ts:
     - speed: Only skips an empty loop.
       mutants:
         - 'changes.length === 0 → false'

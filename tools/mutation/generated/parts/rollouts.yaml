@@ -4,17 +4,17 @@ sources:
   - libs/state-machine/src/rollouts/interruptions.ts
   - libs/state-machine/src/rollouts/membership.ts
   - libs/state-machine/src/rollouts/transitions.ts
-  - libs/node-service/src/rollouts/assignments.ts
-  - libs/node-service/src/rollouts/rollout-driver.ts
+  - libs/node-service/src/config/rollouts/assignments.ts
+  - libs/node-service/src/config/rollouts/rollout-driver.ts
 tests:
   - libs/state-machine/src/rollouts/
-  - libs/node-service/src/rollouts/
+  - libs/node-service/src/config/rollouts/
 accepted:
-  libs/node-service/src/rollouts/assignments.ts:
+  libs/node-service/src/config/rollouts/assignments.ts:
     - equivalent: Only narrows the type. Without a participant there is no role.
       mutants:
         - participant === undefined → false (2)
-  libs/node-service/src/rollouts/rollout-driver.ts:
+  libs/node-service/src/config/rollouts/rollout-driver.ts:
     - speed: It also notes when the other instances accepted. Only a newcomer can count as exited.
       mutants:
         - joinNumber > 0 → true (2)

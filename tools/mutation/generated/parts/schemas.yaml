@@ -1,11 +1,11 @@
 sources:
-  - libs/node-service/src/config/validating-proposer.ts
+  - libs/node-service/src/config/commit/validating-proposer.ts
   - libs/state-machine/src/config/schema-guard.ts
 tests:
-  - libs/node-service/src/config/validating-proposer
+  - libs/node-service/src/config/commit/validating-proposer
   - libs/state-machine/src/config/schema-guard
 accepted:
-  libs/node-service/src/config/validating-proposer.ts:
+  libs/node-service/src/config/commit/validating-proposer.ts:
     - equivalent: Only narrows the type. Each command has an item in every list.
       mutants:
         - command === undefined → false

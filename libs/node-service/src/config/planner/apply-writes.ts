@@ -4,16 +4,16 @@ import { MAX_CHANGE_KEYS, type RequestOf, type ResultOf, type WireSettingWrite }
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { key as toKey, SECRET_MARKER } from '@latchkey/state-machine';
 import { currentKeys } from '../../kv/pages.js';
-import type { RunCall } from '../../requests/call.js';
+import type { RunCall } from '../../call/call.js';
 import { wireError } from '../../wire/wire-error.js';
-import { changeCommandOf, settingKey } from '../config-command.js';
-import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
-import { withinNamespace } from '../schema-findings.js';
-import { differences, snapshotAt } from '../snapshots.js';
+import { changeCommandOf, settingKey } from '../settings/config-command.js';
+import { commit, untilUndisturbed, type ConfigParts } from '../commit/config-parts.js';
+import { withinNamespace } from '../settings/schema-findings.js';
+import { differences, snapshotAt } from '../settings/snapshots.js';
 import { contestedWrites, submit } from './submit.js';
-import { keepSecrets, keptNotes, refuseTouched, rewritten } from '../../secrets/keep-secrets.js';
-import { parsedObject, SecretKeys } from '../../secrets/secret-fields.js';
-import { checkSize } from '../../secrets/secret-writes.js';
+import { keepSecrets, keptNotes, refuseTouched, rewritten } from '../secrets/keep-secrets.js';
+import { parsedObject, SecretKeys } from '../secrets/secret-fields.js';
+import { checkSize } from '../secrets/secret-writes.js';
 
 type Request = RequestOf<'configApply'>;
 

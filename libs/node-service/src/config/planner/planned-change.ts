@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { InvalidRequest, parseRequest, type ConfigDiffResult, type RequestOf } from '@latchkey/contracts';
 import { eachInSteps, oneStep, schedulerOf } from '@latchkey/scheduler';
 import { type ChangeCommand, type ConfigChangeCommand } from '@latchkey/state-machine';
-import type { RunCall } from '../../requests/call.js';
+import type { RunCall } from '../../call/call.js';
 import { WireError } from '../../wire/wire-error.js';
-import { changeCommandOf } from '../config-command.js';
-import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
-import { changesAt, differences, snapshotAt, type Scope, type Snapshot } from '../snapshots.js';
+import { changeCommandOf } from '../settings/config-command.js';
+import { commit, untilUndisturbed, type ConfigParts } from '../commit/config-parts.js';
+import { changesAt, differences, snapshotAt, type Scope, type Snapshot } from '../settings/snapshots.js';
 import type { SettingsWrite } from './review.js';
-import type { Write } from './shadows.js';
+import type { Write } from '../settings/shadows.js';
 import { contestedWrites, submit } from './submit.js';
 
 export const SHOWN_KEY_CHARACTERS = 80;

@@ -1,11 +1,11 @@
 import type { ChangeContext, ConfigNote, WireDifference } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { key as toKey } from '@latchkey/state-machine';
-import type { RunCall } from '../../requests/call.js';
+import type { RunCall } from '../../call/call.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { commentOf, settingKey } from '../config-command.js';
-import type { ConfigParts } from '../config-parts.js';
-import { warningAbout } from './warning-text.js';
+import { commentOf, settingKey } from '../settings/config-command.js';
+import type { ConfigParts } from '../commit/config-parts.js';
+import { warningAbout } from '../settings/warning-text.js';
 
 const MAX_NOTES = 20;
 

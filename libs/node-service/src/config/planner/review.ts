@@ -12,13 +12,13 @@ import {
 } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { settingKey } from '../config-command.js';
-import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from './shadows.js';
+import { settingKey } from '../settings/config-command.js';
+import { shadowsBelow, shadowsOfLayers, type Scene, type Write } from '../settings/shadows.js';
 import { stillRejected } from './still-rejected.js';
-import { findingWarnings, firstOf, warningAbout } from './warning-text.js';
-import { keepSecrets, keptNotes, rewritten } from '../../secrets/keep-secrets.js';
-import { copiesAfterWrites } from '../../secrets/similar-names/plain-copies.js';
-import type { SecretParts } from '../../secrets/secret-fields.js';
+import { findingWarnings, firstOf, warningAbout } from '../settings/warning-text.js';
+import { keepSecrets, keptNotes, rewritten } from '../secrets/keep-secrets.js';
+import { copiesAfterWrites } from '../secrets/plain-copies.js';
+import type { SecretParts } from '../secrets/secret-fields.js';
 
 type ReviewParts = { readonly reader: StateReader; readonly clock: Clock };
 

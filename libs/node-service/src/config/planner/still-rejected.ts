@@ -1,7 +1,7 @@
 import { mapInSteps, type Steps } from '@latchkey/scheduler';
 import { ChangedNames, mayStillRead } from '@latchkey/state-machine';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
-import type { Scene, Write } from './shadows.js';
+import type { Scene, Write } from '../settings/shadows.js';
 
 /** The unchanged keys of a request that an instance reads and does not use, because it rejects what is stored. No check asks about them. */
 export function* stillRejected(

@@ -9,18 +9,18 @@ import {
 import { schedulerOf } from '@latchkey/scheduler';
 import { key as toKey, type ChangeCommand, type Command, type ConfigChangeCommand } from '@latchkey/state-machine';
 import { withoutRetry } from '../../auth/principal.js';
-import type { RunCall } from '../../requests/call.js';
-import { askInstances } from '../../rollouts/ask-instances.js';
-import { rolloutCommandOf, startRollout } from '../../rollouts/start-rollout.js';
+import type { RunCall } from '../../call/call.js';
+import { askInstances } from '../rollouts/ask-instances.js';
+import { rolloutCommandOf, startRollout } from '../rollouts/start-rollout.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { wireError } from '../../wire/wire-error.js';
-import { changeCommandOf, NO_CHECK, settingKey } from '../config-command.js';
-import { commit, type ConfigParts } from '../config-parts.js';
-import { changesAt } from '../snapshots.js';
+import { changeCommandOf, NO_CHECK, settingKey } from '../settings/config-command.js';
+import { commit, type ConfigParts } from '../commit/config-parts.js';
+import { changesAt } from '../settings/snapshots.js';
 import { Review, type SettingsWrite } from './review.js';
-import type { Write } from './shadows.js';
-import { maskedChanges } from '../../secrets/masked-changes.js';
-import { copiesAfterWrites } from '../../secrets/similar-names/plain-copies.js';
+import type { Write } from '../settings/shadows.js';
+import { maskedChanges } from '../secrets/masked-changes.js';
+import { copiesAfterWrites } from '../secrets/plain-copies.js';
 
 /** A change that has been computed from the present settings. */
 type Submission = {

@@ -11,19 +11,19 @@ import type { HiddenSetting } from '@latchkey/contracts';
 import { mapInSteps, type Steps } from '@latchkey/scheduler';
 import { ChangedNames, mayStillRead, prefixRange, type Reader } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
-import { lastInstanceOf } from '../../instances/wire-instance.js';
+import { lastInstanceOf } from '../../wire/wire-instance.js';
 import { currentKeys } from '../../kv/pages.js';
-import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { WireError } from '../../wire/wire-error.js';
-import { settingKey } from '../config-command.js';
-import type { ConfigParts } from '../config-parts.js';
-import { withinNamespace } from '../schema-findings.js';
-import type { Snapshot } from '../snapshots.js';
+import { settingKey } from '../settings/config-command.js';
+import type { ConfigParts } from '../commit/config-parts.js';
+import { withinNamespace } from '../settings/schema-findings.js';
+import type { Snapshot } from '../settings/snapshots.js';
 import { basesOf } from './bases.js';
 import type { Compared } from './compare-file.js';
 import { lastEditOf } from './file-result.js';
-import { isSecret, parsed, type Value } from './json-values.js';
+import { isSecret, parsed, type Value } from '../settings/json-values.js';
 import { ERASED, isIntact } from './ownership.js';
 
 /** The live objects that have the same layers. */

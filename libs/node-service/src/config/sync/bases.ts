@@ -9,9 +9,9 @@ import {
   type SyncRecord,
 } from '@latchkey/state-machine';
 import { textOfBytes } from '../../wire/key-text.js';
-import { settingKey } from '../config-command.js';
+import { settingKey } from '../settings/config-command.js';
 import { droppedHash } from './comments.js';
-import type { Value } from './json-values.js';
+import type { Value } from '../settings/json-values.js';
 
 /** `value` is null if it has been erased. `isEdited`: the key has been written or deleted since. */
 export type Base = { readonly claim: Claim; readonly value: Value; readonly isEdited: boolean };

@@ -1,7 +1,7 @@
 import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
 import { isSecretValue } from '@latchkey/state-machine';
-import type { SecretSealer } from '../../secrets/secret-sealer.js';
-import { textOf } from './json-values.js';
+import type { SecretSealer } from '../../cluster/encryption/secret-sealer.js';
+import { textOf } from '../settings/json-values.js';
 
 const TAG_BYTES = 3;
 const HASH_BYTES = 6;

@@ -1,7 +1,7 @@
 // The form of a setting is what a file's format leaves open: its name, its type, and whether a map is one value.
 import { isFolder } from '@latchkey/config/jobs';
 import type { Stamp } from '@latchkey/state-machine';
-import { parsed } from './json-values.js';
+import { parsed } from '../settings/json-values.js';
 
 /** A value of each kind, for a file to be read against. */
 export const SAMPLES = { text: '', number: 0, boolean: false, json: [], map: { field: null } } as const;

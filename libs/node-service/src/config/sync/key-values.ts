@@ -1,8 +1,8 @@
 // The three values that a sync compares for a key: the file's, the stored one, and the base.
 import { isOverwritten, keysAbove } from '@latchkey/config/jobs';
-import type { Snapshot } from '../snapshots.js';
+import type { Snapshot } from '../settings/snapshots.js';
 import type { Bases } from './bases.js';
-import { fieldAbove, isSame, isSameButForOrder, isSecret, textOf, type Value } from './json-values.js';
+import { fieldAbove, isSame, isSameButForOrder, isSecret, textOf, type Value } from '../settings/json-values.js';
 import type { Ownership } from './ownership.js';
 
 export type Sides = Pick<Ownership, 'own' | 'foreign' | 'baseValues'> & {

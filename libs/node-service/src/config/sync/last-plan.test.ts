@@ -1,8 +1,8 @@
 import { atOnce } from '@latchkey/scheduler/steps';
 import type { Command } from '@latchkey/state-machine';
 import { expect, it } from 'vitest';
-import { LocalLog } from '../../lessor/test-support/local-log.js';
-import { changeCommandOf } from '../config-command.js';
+import { LocalLog } from '../../leases/lessor/test-support/local-log.js';
+import { changeCommandOf } from '../settings/config-command.js';
 import type { Compared } from './compare-file.js';
 import { LastPlan } from './last-plan.js';
 

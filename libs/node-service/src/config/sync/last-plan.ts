@@ -3,7 +3,7 @@ import type { RequestOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import type { StateReader } from '@latchkey/state-machine';
 import { keysWithHistory } from '../../kv/pages.js';
-import { settingKey } from '../config-command.js';
+import { settingKey } from '../settings/config-command.js';
 import type { Compared } from './compare-file.js';
 
 type Request = Omit<RequestOf<'configFolderSync'>, 'basis'>;

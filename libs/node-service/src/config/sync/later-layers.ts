@@ -3,13 +3,13 @@ import { isFolder, isSameJson, keysAbove } from '@latchkey/config/jobs';
 import type { LayerOverrides } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { ChangedNames, prefixRange, type Reader } from '@latchkey/state-machine';
-import { lastInstanceOf } from '../../instances/wire-instance.js';
+import { lastInstanceOf } from '../../wire/wire-instance.js';
 import { bytesOfText } from '../../wire/key-text.js';
-import { settingKey } from '../config-command.js';
+import { settingKey } from '../settings/config-command.js';
 import { storedIn, type Scene, type Stack } from './across-layers.js';
 import { basesOf } from './bases.js';
 import { lastEditOf } from './file-result.js';
-import { isSecret, parsed, type Value } from './json-values.js';
+import { isSecret, parsed, type Value } from '../settings/json-values.js';
 
 /** A namespace as it is after the sync. */
 type Layer = {

@@ -2,11 +2,11 @@ import type { ConfigNote } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { prefixRange, type StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
-import { lastInstanceOf } from '../../instances/wire-instance.js';
-import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { lastInstanceOf } from '../../wire/wire-instance.js';
+import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 import { bytesOfText } from '../../wire/key-text.js';
-import { settingKey } from '../config-command.js';
-import { firstOf } from '../planner/warning-text.js';
+import { settingKey } from '../settings/config-command.js';
+import { firstOf } from '../settings/warning-text.js';
 import type { Compared } from './compare-file.js';
 
 /**

@@ -1,13 +1,13 @@
 // All syncs without a source share one, so only their authors tell two folders apart.
 import type { SyncContext, SyncFile } from '@latchkey/contracts';
 import { prefixRange } from '@latchkey/state-machine';
-import type { RunCall } from '../../requests/call.js';
+import type { RunCall } from '../../call/call.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { wireError } from '../../wire/wire-error.js';
-import { settingKey } from '../config-command.js';
-import type { ConfigParts } from '../config-parts.js';
+import { settingKey } from '../settings/config-command.js';
+import type { ConfigParts } from '../commit/config-parts.js';
 import { authorOf } from '../planner/replaced-values.js';
-import { firstOf } from '../planner/warning-text.js';
+import { firstOf } from '../settings/warning-text.js';
 import type { Sides } from './key-values.js';
 import type { Comparison } from './three-way.js';
 

@@ -5,9 +5,9 @@ import type { Steps } from '@latchkey/scheduler';
 import type { StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { firstOf, warningAbout } from '../planner/warning-text.js';
+import { firstOf, warningAbout } from '../settings/warning-text.js';
 import { viewerOf, type Compared } from './compare-file.js';
-import { fieldAbove, isSecret, parsed } from './json-values.js';
+import { fieldAbove, isSecret, parsed } from '../settings/json-values.js';
 import { vanishedFiles } from './vanished-files.js';
 
 export function* otherSourceNotes(

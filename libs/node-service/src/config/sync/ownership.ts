@@ -1,11 +1,11 @@
 // A namespace's bases, as one source sees them.
 import { keysAbove } from '@latchkey/config/jobs';
 import type { Steps } from '@latchkey/scheduler';
-import type { Snapshot } from '../snapshots.js';
+import type { Snapshot } from '../settings/snapshots.js';
 import type { Base, Bases } from './bases.js';
 import type { Fingerprints } from './fingerprints.js';
 import { isKind, kindOf, SAMPLES } from './forms.js';
-import { fieldAbove, isSame, isSecret, type Value } from './json-values.js';
+import { fieldAbove, isSame, isSecret, type Value } from '../settings/json-values.js';
 
 /** The names are UTF-8 bytes. `former` is the source that hands over, or else the same. */
 export type Viewer = { readonly source: string; readonly former: string };

@@ -1,9 +1,9 @@
 // Finds a key's row in the decision table.
 import { FLAG_FIELDS, keysAbove } from '@latchkey/config/jobs';
-import type { Snapshot } from '../snapshots.js';
+import type { Snapshot } from '../settings/snapshots.js';
 import type { Base } from './bases.js';
 import type { Situation } from './decision-table.js';
-import { fieldAt, isSame, isSameButForOrder, isSecret } from './json-values.js';
+import { fieldAt, isSame, isSameButForOrder, isSecret } from '../settings/json-values.js';
 import { isBaseKnown, type Sides, type Three } from './key-values.js';
 
 export function situationOf(sides: Sides, key: string, three: Three): Situation {

@@ -9,14 +9,14 @@ import {
   type SyncCommitCommand,
 } from '@latchkey/state-machine';
 import { withoutRetry } from '../../auth/principal.js';
-import type { RunCall } from '../../requests/call.js';
+import type { RunCall } from '../../call/call.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
-import { changeCommandOf, commentOf, settingKey } from '../config-command.js';
-import { commit, type ConfigParts } from '../config-parts.js';
+import { changeCommandOf, commentOf, settingKey } from '../settings/config-command.js';
+import { commit, type ConfigParts } from '../commit/config-parts.js';
 import { syncComment } from './comments.js';
 import { viewerOf, type Compared } from './compare-file.js';
 import { isKind, kindOf, type Kind } from './forms.js';
-import { isSame, isSameButForOrder, isSecret, type Value } from './json-values.js';
+import { isSame, isSameButForOrder, isSecret, type Value } from '../settings/json-values.js';
 
 /** What a command does in one namespace. */
 export type Part = {

@@ -2,10 +2,10 @@ import { MAX_CHANGE_BYTES, type Grant } from '@latchkey/contracts';
 import { key, type Command } from '@latchkey/state-machine';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lease, revoke } from '../../../../state-machine/src/test-support/commands.js';
-import { NO_LEADER } from '../../lessor/test-support/local-log.js';
+import { NO_LEADER } from '../../leases/lessor/test-support/local-log.js';
 import { ADMIN_TOKEN, errorOf } from '../../test-support/lone-node.js';
 import { wireError } from '../../wire/wire-error.js';
-import { ValidatingProposer } from '../validating-proposer.js';
+import { ValidatingProposer } from '../commit/validating-proposer.js';
 import { filesOf, OLD, Site, type Folder, type Options } from './test-support/site.js';
 
 const NEW = { base: { host: 2 }, app: { user: 2 } };

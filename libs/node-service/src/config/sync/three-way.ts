@@ -4,7 +4,7 @@ import type { HandEdit } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { textOfBytes } from '../../wire/key-text.js';
 import { DECISIONS, type Decision } from './decision-table.js';
-import { fieldAbove, isSame, type Value } from './json-values.js';
+import { fieldAbove, isSame, type Value } from '../settings/json-values.js';
 import { isBaseKnown, valuesOf, type Sides, type Three } from './key-values.js';
 import { ownerOf, situationOf } from './situations.js';
 

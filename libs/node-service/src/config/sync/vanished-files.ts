@@ -3,9 +3,9 @@ import type { Steps } from '@latchkey/scheduler';
 import { CONFIG_PREFIX, key as toKey, prefixRange, type StateReader, type SyncRecord } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { settingKey } from '../config-command.js';
+import { settingKey } from '../settings/config-command.js';
 import { recordOf } from './bases.js';
-import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 
 type Vanished = ResultOf<'configSync'>['vanished'][number];
 type Search = {

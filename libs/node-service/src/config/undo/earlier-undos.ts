@@ -3,7 +3,7 @@ import type { RecordedChange } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { isSyncComment, type StateReader } from '@latchkey/state-machine';
 import { wireError } from '../../wire/wire-error.js';
-import { isSame } from '../sync/json-values.js';
+import { isSame } from '../settings/json-values.js';
 import { lastStep, type Step } from './past-change.js';
 
 /** A switch that is flipped for a new incident has had that value before, too. */

@@ -5,11 +5,11 @@ import type { Steps } from '@latchkey/scheduler';
 import { isSyncComment, key as toKey, prefixRange, type Key, type StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { currentKeys } from '../../kv/pages.js';
-import { settingPath } from '../../secrets/secret-sealer.js';
+import { settingPath } from '../../cluster/encryption/secret-sealer.js';
 import { bytesOfText } from '../../wire/key-text.js';
-import { settingKey } from '../config-command.js';
-import { firstOf, warningAbout } from '../planner/warning-text.js';
-import { fieldAt, isSecret } from '../sync/json-values.js';
+import { settingKey } from '../settings/config-command.js';
+import { firstOf, warningAbout } from '../settings/warning-text.js';
+import { fieldAt, isSecret } from '../settings/json-values.js';
 import { isUndoComment } from './earlier-undos.js';
 import { lastStep } from './past-change.js';
 

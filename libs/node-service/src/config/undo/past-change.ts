@@ -3,13 +3,13 @@ import type { RecordedChange, RequestOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { key as toKey, type Key, type StateReader } from '@latchkey/state-machine';
 import { keysWithHistory } from '../../kv/pages.js';
-import { keyIdOf } from '../../secrets/secret-sealer.js';
-import { REENCRYPTION_COMMENT } from '../../secrets/key-rotation.js';
+import { keyIdOf } from '../../cluster/encryption/secret-sealer.js';
+import { REENCRYPTION_COMMENT } from '../edits/key-rotation.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { type WireError, wireError } from '../../wire/wire-error.js';
-import { settingKey } from '../config-command.js';
-import { withinNamespace } from '../schema-findings.js';
-import type { Snapshot } from '../snapshots.js';
+import { settingKey } from '../settings/config-command.js';
+import { withinNamespace } from '../settings/schema-findings.js';
+import type { Snapshot } from '../settings/snapshots.js';
 
 type Request = RequestOf<'configUndo'>;
 type Version = ReturnType<StateReader['configHistory']['versions']>[number];

@@ -4,10 +4,10 @@ import type { Steps } from '@latchkey/scheduler';
 import { key as toKey, prefixRange, type Key, type StateReader, type SyncRecord } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { keysWithHistory } from '../../kv/pages.js';
-import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 import { wireError, type WireError } from '../../wire/wire-error.js';
-import { settingKey } from '../config-command.js';
-import { isSame } from '../sync/json-values.js';
+import { settingKey } from '../settings/config-command.js';
+import { isSame } from '../settings/json-values.js';
 import { lastStep } from './past-change.js';
 import { resumedAt, syncRuns, type SyncRun } from './sync-steps.js';
 

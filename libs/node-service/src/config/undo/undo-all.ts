@@ -20,19 +20,19 @@ import {
 } from '@latchkey/state-machine';
 import { throwIfDenied } from '../../auth/denials.js';
 import { keysWithHistory } from '../../kv/pages.js';
-import type { RunCall } from '../../requests/call.js';
-import { maskedChanges } from '../../secrets/masked-changes.js';
-import { undoable } from '../../secrets/past-secrets.js';
-import { settingPath } from '../../secrets/secret-sealer.js';
-import { checkSize } from '../../secrets/secret-writes.js';
+import type { RunCall } from '../../call/call.js';
+import { maskedChanges } from '../secrets/masked-changes.js';
+import { undoable } from '../secrets/past-secrets.js';
+import { settingPath } from '../../cluster/encryption/secret-sealer.js';
+import { checkSize } from '../secrets/secret-writes.js';
 import { bytesOfText } from '../../wire/key-text.js';
 import { wireError, WireError } from '../../wire/wire-error.js';
-import { asUndoOf, changeCommandOf, settingKey } from '../config-command.js';
-import { commit, untilUndisturbed, type ConfigParts } from '../config-parts.js';
+import { asUndoOf, changeCommandOf, settingKey } from '../settings/config-command.js';
+import { commit, untilUndisturbed, type ConfigParts } from '../commit/config-parts.js';
 import { commandOf } from '../planner/planned-change.js';
 import { Review } from '../planner/review.js';
-import { withinNamespace } from '../schema-findings.js';
-import { changesAt, differences, snapshotAt } from '../snapshots.js';
+import { withinNamespace } from '../settings/schema-findings.js';
+import { changesAt, differences, snapshotAt } from '../settings/snapshots.js';
 import { despiteUndos, isUndoComment, meantChange, undoComment } from './earlier-undos.js';
 import { hiddenEdits } from './hidden-edits.js';
 import {

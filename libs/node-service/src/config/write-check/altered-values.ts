@@ -3,7 +3,7 @@ import { isSecretValue, key as toKey, singleKey, type StateReader } from '@latch
 import { isFolder } from '@latchkey/config/jobs';
 import type { Guard } from '../../auth/principal.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { parsed } from '../planner/shadows.js';
+import { parsed } from '../settings/shadows.js';
 import type { Layers } from './intended-writes.js';
 
 /** That of `"disabled,"`. */

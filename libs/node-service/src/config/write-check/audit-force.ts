@@ -6,8 +6,8 @@ import {
   type CommandOrigin,
   type StateReader,
 } from '@latchkey/state-machine';
-import type { Proposer } from '../../cluster/proposer.js';
-import { bodyOf } from '../../requests/failures.js';
+import type { Proposer } from '../../cluster/log/proposer.js';
+import { bodyOf } from '../../wire/failures.js';
 
 const MAX_NAMESPACES = 8;
 

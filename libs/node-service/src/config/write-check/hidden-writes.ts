@@ -13,10 +13,10 @@ import {
 } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { currentKeys } from '../../kv/pages.js';
-import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
-import { parsed } from '../planner/shadows.js';
-import { firstOf, warningAbout } from '../planner/warning-text.js';
+import { parsed } from '../settings/shadows.js';
+import { firstOf, warningAbout } from '../settings/warning-text.js';
 import type { Layers } from './intended-writes.js';
 
 type Scene = {

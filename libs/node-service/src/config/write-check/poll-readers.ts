@@ -1,10 +1,10 @@
 import type { Clock } from '@latchkey/replica';
 import { schedulerOf } from '@latchkey/scheduler';
 import { CONFIG_PREFIX, namesOf, type Candidate, type Reader, type StateReader } from '@latchkey/state-machine';
-import { rejectsPresent } from '../../rollouts/reader-status.js';
-import type { ReturningReaders } from '../../rollouts/returning-readers.js';
+import { rejectsPresent } from '../readers/reader-status.js';
+import type { ReturningReaders } from '../readers/returning-readers.js';
 import type { Layers } from './intended-writes.js';
-import type { Answer, Questions } from './questions.js';
+import type { Answer, Questions } from '../readers/questions.js';
 import { kindsOf, type Kind } from './reader-kinds.js';
 
 const INSTANCES_PER_KIND = 5;

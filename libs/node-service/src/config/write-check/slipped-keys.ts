@@ -5,7 +5,7 @@ import type { Steps } from '@latchkey/scheduler';
 import { ChangedNames, folderOf, namesOf, prefixRange, type Reader, type StateReader } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { currentKeys } from '../../kv/pages.js';
-import { namespaceOfPrefix } from '../../rollouts/wire-rollout.js';
+import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import type { Layers } from './intended-writes.js';
 import type { Poll } from './poll-readers.js';

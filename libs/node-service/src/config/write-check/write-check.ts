@@ -10,18 +10,18 @@ import {
   type Reader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
-import { lastInstanceOf } from '../../instances/wire-instance.js';
-import { shownReason } from '../../rollouts/shown-reason.js';
+import { lastInstanceOf } from '../../wire/wire-instance.js';
+import { shownReason } from '../readers/shown-reason.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { wireError, type WireError } from '../../wire/wire-error.js';
-import { skippedCheckOf, undoneRevisionOf } from '../config-command.js';
-import { warningAbout } from '../planner/warning-text.js';
+import { skippedCheckOf, undoneRevisionOf } from '../settings/config-command.js';
+import { warningAbout } from '../settings/warning-text.js';
 import { alteredValues } from './altered-values.js';
 import { ConcurrentWrites } from './concurrent-writes.js';
 import { hiddenWrites } from './hidden-writes.js';
 import { intendedWrites, maySetOrDelete, type Layers } from './intended-writes.js';
 import { pollReaders, type PollParts, type Reply } from './poll-readers.js';
-import { MAX_WAIT_MS } from './questions.js';
+import { MAX_WAIT_MS } from '../readers/questions.js';
 import { slippedKeys, slippedNamespace } from './slipped-keys.js';
 
 /** A busy follower is always a little behind, and must not catch up for each write. */

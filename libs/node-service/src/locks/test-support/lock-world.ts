@@ -2,7 +2,7 @@ import type { AcquireRequest, AcquireResult, ErrorBody } from '@latchkey/contrac
 import { atOnce } from '@latchkey/scheduler';
 import { leaseId, type Command, type LeaseId, type Need } from '@latchkey/state-machine';
 import { VirtualClock } from '../../../../../test/support/virtual-clock.js';
-import { LocalLog } from '../../lessor/test-support/local-log.js';
+import { LocalLog } from '../../leases/lessor/test-support/local-log.js';
 import { commandOf } from '../../requests/handlers.js';
 import { Acquisition } from '../acquisition.js';
 import { LockView } from '../lock-view.js';

@@ -3,7 +3,7 @@ import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { key, prefixRange, singleKey, type Command, type KeyRange } from '@latchkey/state-machine';
 import { vi } from 'vitest';
 import { microtasksDone, VirtualClock } from '../../../../../test/support/virtual-clock.js';
-import { PastValues } from '../../history/past-values.js';
+import { PastValues } from '../../cluster/history/past-values.js';
 import { ColdLog, putCommand } from '../../test-support/cold-log.js';
 import type { SharedMessage } from '../shared-message.js';
 import { WatchHub } from '../watch-hub.js';

@@ -1,0 +1,125 @@
+import type { RequestOf } from '@latchkey/contracts';
+import type { NodeId } from '@latchkey/raft';
+import type { Clock } from '@latchkey/replica';
+import type { Candidate, LeaseId, Reader } from '@latchkey/state-machine';
+import type { RandomSource } from '../../ports/random.js';
+import type { PeerVersions } from '../../cluster/upgrade/peer-versions.js';
+
+/** The ids of questions lie above those of all roll-outs. */
+const FIRST_ID = 2 ** 48;
+/** The longest that a write waits for its readers. With the write itself, it stays below 2 seconds. */
+export const MAX_WAIT_MS = 1_500;
+
+export const isQuestionId = (id: number): boolean => id >= FIRST_ID;
+
+export type Answer = Omit<RequestOf<'rolloutReport'>, 'lease'>;
+/** `candidate` has names that start with their namespace. */
+export type Question = { readonly id: number; readonly readerId: number; readonly candidate: Candidate };
+
+type Asked = { readonly id: number; readonly leaseId: LeaseId; readonly readerId: number };
+type Round = { readonly asked: readonly Asked[]; readonly changes: readonly (readonly [string, string | null])[] };
+type Notice = {
+  readonly ask?: Round;
+  /** The questions of a round whose sessions have no connection to the sender. */
+  readonly absent?: readonly number[];
+  readonly answer?: Answer;
+};
+type Open = { readonly settle: (answer: Answer | null) => void; readonly mayHold: Set<NodeId> | null };
+
+type Parts = {
+  readonly nodeId: NodeId;
+  readonly clock: Clock;
+  readonly random: RandomSource;
+  readonly peers: Pick<PeerVersions, 'notify' | 'onNotice'>;
+  readonly connectedPeers: () => readonly NodeId[];
+  /** Makes those of the sessions that are connected to this node read their assignments, and returns them. */
+  readonly prompt: (leaseIds: readonly LeaseId[]) => readonly LeaseId[];
+};
+
+/**
+ * Asks single readers whether they accept a change, on whichever node they are. To an SDK, a question is the check of a
+ * roll-out. But it lives only in memory, so it costs no log entry, and a write can give up on it.
+ */
+export class Questions {
+  /** Those that this node has asked, by id. */
+  private readonly open = new Map<number, Open>();
+  /** Those of any node. Every node keeps them, because a session may yet connect to it. */
+  private readonly held = new Map<LeaseId, Map<number, Question & { readonly asker: NodeId }>>();
+
+  constructor(private readonly parts: Parts) {
+    parts.peers.onNotice(({ from, notice }) => this.receive(from, notice));
+  }
+
+  /** Gives each reader's answer. Null if it has none by the deadline or, unless `waitsForAbsent`, no connection. */
+  ask(
+    readers: readonly Reader[],
+    candidate: Candidate,
+    { deadlineMs, waitsForAbsent }: { readonly deadlineMs: number; readonly waitsForAbsent: boolean },
+  ): readonly Promise<Answer | null>[] {
+    const { clock, random, nodeId, connectedPeers } = this.parts;
+    const nodes = [...connectedPeers(), nodeId];
+    const firstId = FIRST_ID + Buffer.from(random.bytes(6)).readUIntBE(0, 6);
+    const asked = readers.map(({ leaseId, readerId }, at) => ({ id: firstId + at, leaseId, readerId }));
+    const answers = asked.map(
+      ({ id }) =>
+        new Promise<Answer | null>((resolve) => {
+          const timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), () => settle(null));
+          const settle = (answer: Answer | null): void => {
+            timer.cancel();
+            this.open.delete(id);
+            resolve(answer);
+          };
+          this.open.set(id, { settle, mayHold: waitsForAbsent ? null : new Set(nodes) });
+        }),
+    );
+    const changes = Array.from(
+      candidate,
+      ([name, value]) => [name, value && Buffer.from(value).toString('base64')] as const,
+    );
+    for (const node of nodes) this.send(node, { ask: { asked, changes } });
+    return answers;
+  }
+
+  of(leaseId: LeaseId): readonly Question[] {
+    return [...(this.held.get(leaseId)?.values() ?? [])];
+  }
+
+  answered(leaseId: LeaseId, answer: Answer): void {
+    const question = this.held.get(leaseId)?.get(answer.id);
+    this.drop(leaseId, answer.id);
+    if (question !== undefined) this.send(question.asker, { answer });
+  }
+
+  private send(to: NodeId, notice: Notice): void {
+    if (to === this.parts.nodeId) this.receive(to, notice);
+    else this.parts.peers.notify(to, notice);
+  }
+
+  private receive(from: NodeId, { ask, absent = [], answer }: Notice): void {
+    if (ask !== undefined) this.hold(from, ask);
+    if (answer !== undefined) this.open.get(answer.id)?.settle(answer);
+    for (const id of absent) {
+      const open = this.open.get(id);
+      if (open?.mayHold?.delete(from) === true && open.mayHold.size === 0) open.settle(null);
+    }
+  }
+
+  private hold(asker: NodeId, { asked, changes }: Round): void {
+    const candidate = new Map(
+      changes.map(([name, text]) => [name, text === null ? null : Buffer.from(text, 'base64')]),
+    );
+    for (const { id, leaseId, readerId } of asked)
+      this.held.set(leaseId, (this.held.get(leaseId) ?? new Map()).set(id, { id, readerId, candidate, asker }));
+    this.parts.clock.setTimer(MAX_WAIT_MS, () => {
+      for (const { id, leaseId } of asked) this.drop(leaseId, id);
+    });
+    const reached = new Set(this.parts.prompt([...new Set(asked.map(({ leaseId }) => leaseId))]));
+    this.send(asker, { absent: asked.flatMap(({ id, leaseId }) => (reached.has(leaseId) ? [] : id)) });
+  }
+
+  private drop(leaseId: LeaseId, id: number): void {
+    const questions = this.held.get(leaseId);
+    questions?.delete(id);
+    if (questions?.size === 0) this.held.delete(leaseId);
+  }
+}

@@ -1,0 +1,77 @@
+import type { RequestOf } from '@latchkey/contracts';
+import type { NodeId } from '@latchkey/raft';
+import type { Clock } from '@latchkey/replica';
+import type { LeaseId, Reader, StateReader } from '@latchkey/state-machine';
+import type { PeerVersions } from '../../cluster/upgrade/peer-versions.js';
+import { remember } from './finding.js';
+import type { PastWaits } from './past-waits.js';
+
+/** As many as a lock's history has. */
+const MAX_OVERRUN_TOKENS = 100;
+/** Covers a campaign, and the pause before it. */
+const NEXT_TERM_MS = 15_000;
+
+/** Its names are byte strings. */
+type HoldReport = RequestOf<'holdReport'>;
+/** Also the notice to the peers. Nodes of 1.0 know only `waitedFor`. */
+type Report = { readonly waitedFor?: string; readonly hold?: HoldReport; readonly failedStart?: Reader };
+type Dated<Fact> = Fact & { readonly atMs: number };
+
+type Parts = {
+  readonly reader: StateReader;
+  readonly clock: Clock;
+  readonly waits: PastWaits;
+  readonly peers: Pick<PeerVersions, 'notify' | 'onNotice'>;
+  readonly connectedPeers: () => readonly NodeId[];
+};
+
+/** What clients have told any node, because the log does not show it. Trouble that lasts is reported again. */
+export class ClientReports {
+  /** By lock: the holds that have reached `maxHoldMs`, or whose function of `runOnce` has thrown. */
+  readonly overruns = new Map<string, Dated<{ readonly tokens: readonly number[] }>>();
+  /** By election: the terms in a row that have failed. A later one that lasts until `untilMs` has worked. */
+  readonly failedTerms = new Map<string, HoldReport & { readonly count: number; readonly untilMs: number }>();
+  /** By election and token. */
+  readonly unreturned = new Map<string, Dated<HoldReport & { readonly name: string }>>();
+  /** By session and view. */
+  readonly failedStarts = new Map<string, Dated<{ readonly reader: Reader }>>();
+
+  constructor(private readonly parts: Parts) {
+    // A peer has checked the request.
+    parts.peers.onNotice(({ notice }) => this.note(notice));
+  }
+
+  tell(report: Report): void {
+    this.note(report);
+    for (const peer of this.parts.connectedPeers()) this.parts.peers.notify(peer, report);
+  }
+
+  /** A caller waits inside its client, behind the lease's plain queue entry. */
+  waitsBehind(name: string, lease: LeaseId): void {
+    if (this.parts.reader.queueEntry('locks', name, lease)?.holding === true) this.tell({ waitedFor: name });
+  }
+
+  private note({ waitedFor, hold, failedStart: reader }: Report): void {
+    const atMs = this.parts.clock.wallTimeMs();
+    if (waitedFor !== undefined) this.parts.waits.turnedAway(waitedFor, 'waitedAtMs', atMs);
+    if (hold !== undefined) for (const name of hold.names) this.noteHold(name, hold, atMs);
+    if (reader !== undefined)
+      remember(this.failedStarts, [reader.leaseId, reader.path, ...reader.prefixes].join('\0'), { reader, atMs });
+  }
+
+  private noteHold(name: string, report: HoldReport, atMs: number): void {
+    const { event, space, fencingToken, limitMs = 0 } = report;
+    if (space === 'locks' && event === 'failed') {
+      const tokens = [...(this.overruns.get(name)?.tokens ?? []), fencingToken].slice(-MAX_OVERRUN_TOKENS);
+      remember(this.overruns, name, { tokens, atMs });
+    } else if (space === 'locks') {
+      this.parts.waits.turnedAway(name, event === 'refused' ? 'waitedAtMs' : 'triedAtMs', atMs, fencingToken);
+    } else if (event === 'failed') {
+      const last = this.failedTerms.get(name);
+      const count =
+        last !== undefined && atMs < last.untilMs ? last.count + Number(last.fencingToken !== fencingToken) : 1;
+      remember(this.failedTerms, name, { ...report, names: [], count, untilMs: atMs + 2 * limitMs + NEXT_TERM_MS });
+    } else if (event === 'unreturned')
+      remember(this.unreturned, `${name}/${fencingToken}`, { ...report, names: [], name, atMs });
+  }
+}

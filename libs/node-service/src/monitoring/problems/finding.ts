@@ -1,0 +1,48 @@
+import { shellWord, type InstanceInfo, type Problem } from '@latchkey/contracts';
+import type { Need } from '@latchkey/state-machine';
+import type { Guard } from '../../auth/principal.js';
+
+/** A problem, before it is known who asks. Only a caller that meets `needs` gets its name or its description. */
+export type Finding = Pick<Problem, 'kind' | 'name'> & {
+  readonly needs: readonly Need[];
+  readonly describe: (may: Guard['may']) => Omit<Problem, 'kind' | 'name'>;
+};
+
+/** How long a failure counts if nothing shows that it is over. Twice the longest pause of a crash loop in Kubernetes. */
+export const REMEMBERED_MS = 600_000;
+/** Fewer holds or terms that fail in a row may be a passing fault. */
+export const FAILURES_IN_A_ROW = 3;
+const MAX_PROBLEM_DETAILS = 10;
+const MAX_REMEMBERED = 10_000;
+/** What a terminal, a page or a shell would change. The shells have no escape for it in common. */
+const UNPASTABLE = /\p{C}|[^\S ]| {2}/u;
+
+/** The first items, and a last one that counts the others. */
+export function firstOf<Item>(items: readonly Item[], text: (item: Item) => string): string[] {
+  const more = items.length - MAX_PROBLEM_DETAILS;
+  return [...items.slice(0, MAX_PROBLEM_DETAILS).map(text), ...(more > 0 ? [`and ${more} more`] : [])];
+}
+
+/** Sets an entry, and drops the oldest one beyond a limit. */
+export function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
+  map.delete(key);
+  map.set(key, value);
+  if (map.size > MAX_REMEMBERED) map.delete(map.keys().next().value ?? '');
+}
+
+/** A command line for bash, zsh and fish. A name that looks like a flag comes after `--`. */
+export function commandLine(command: string, name: string, ...flags: readonly string[]): string {
+  const isEncoded = UNPASTABLE.test(name);
+  const word = shellWord(isEncoded ? encodeURIComponent(name) : name);
+  const words = name.startsWith('-') ? [...flags, '--', word] : [word, ...flags];
+  return [isEncoded ? 'latchkey --encoded' : 'latchkey', command, ...words].join(' ');
+}
+
+export const instanceText = (instance: InstanceInfo | null, lease: string): string =>
+  instance === null ? `lease ${lease}` : `${instance.name}@${instance.host}[${instance.pid}]`;
+
+export function durationText(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1_000));
+  if (seconds < 120) return `${seconds} s`;
+  return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`;
+}

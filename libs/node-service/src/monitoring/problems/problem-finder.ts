@@ -1,0 +1,133 @@
+import type { Clock, Timer } from '@latchkey/replica';
+import type { Steps } from '@latchkey/scheduler';
+import type { LeaseId } from '@latchkey/state-machine';
+import type { ClusterNode } from '../../cluster/cluster-node.js';
+import { queueNames } from '../../kv/pages.js';
+import type { LockView } from '../../locks/lock-view.js';
+import { bytesOfText } from '../../wire/key-text.js';
+import { ClientReports } from './client-reports.js';
+import { failedStarts } from './failed-starts.js';
+import type { Finding } from './finding.js';
+import { HandOvers } from './hand-overs.js';
+import { idleElections } from './idle-elections.js';
+import { PastWaits } from './past-waits.js';
+import { isLockOfOnce, overrunLock, stuckLock, type LockParts } from './stuck-locks.js';
+import { casesOf, isRejecting, settingFinding, type SettingParts } from './unused-settings.js';
+
+const SAMPLE_MS = 5_000;
+/** Longer than two samples, so that an election is no outage. */
+const OUTAGE_MS = 12_000;
+/** After an outage, clients need this long to return, release and catch up, and the sessions of dead ones to expire. */
+export const SETTLE_MS = 30_000;
+
+export type Findings = {
+  readonly findings: readonly Finding[];
+  /** Why there may be more. */
+  readonly gaps: readonly string[];
+  /** The node's revision when the search began. */
+  readonly revision: number;
+};
+
+/** Finds the problems of locks, elections and settings in this node's applied state. It writes nothing, and asks no other node. */
+export class ProblemFinder {
+  readonly reports: ClientReports;
+  readonly handOvers: HandOvers;
+  private readonly parts: LockParts & SettingParts;
+  private timer: Timer | null = null;
+  private servedAtMs = -Infinity;
+  private settledAtMs = Infinity;
+
+  constructor(
+    private readonly node: ClusterNode,
+    private readonly clock: Clock,
+    locks: LockView,
+    longHolds: readonly string[] = [],
+  ) {
+    const { reader } = node.state;
+    const connectedPeers = (): ReturnType<ClusterNode['replica']['status']>['connectedPeers'] =>
+      node.replica.status().connectedPeers;
+    const waits = new PastWaits(reader);
+    const reports = (this.reports = new ClientReports({ reader, clock, waits, peers: node.peers, connectedPeers }));
+    this.handOvers = new HandOvers(clock);
+    locks.hasOverrun = (name, token) =>
+      !isLockOfOnce(name) && (reports.overruns.get(name)?.tokens.includes(token) ?? false);
+    const sessionStartsMs = new Map<LeaseId, number>();
+    this.parts = { reader, clock, locks, waits, reports, sessionStartsMs, longHolds: longHolds.map(bytesOfText) };
+    node.state.onApplyInParts((result, proposedAtMs) => {
+      waits.applied(result, proposedAtMs);
+      this.handOvers.applied(result, proposedAtMs);
+    });
+    node.state.onApply((result, proposedAtMs) => {
+      waits.refused(result, proposedAtMs);
+      for (const { type, leaseId } of result.leaseChanges) {
+        if (type === 'granted') sessionStartsMs.set(leaseId, proposedAtMs);
+        else if (type === 'ended') sessionStartsMs.delete(leaseId);
+      }
+    });
+    node.state.onReplaced(() => {
+      waits.replaced();
+      sessionStartsMs.clear();
+    });
+  }
+
+  /** Begins to watch for outages. Only a node that lists problems needs that timer. */
+  start(): void {
+    this.isSettled();
+    this.timer = this.clock.setTimer(SAMPLE_MS, () => this.start());
+  }
+
+  stop(): void {
+    this.timer?.cancel();
+  }
+
+  /** Whether the list has this lock. @param name as a byte string */
+  hasLock(name: string): boolean {
+    return (stuckLock(this.parts, name) !== null && this.isSettled()) || overrunLock(this.parts, name) !== null;
+  }
+
+  *find(): Steps<Findings> {
+    const { parts, node } = this;
+    const { reader } = parts;
+    const { revision } = reader;
+    const isSettled = this.isSettled();
+    const findings: Finding[] = [];
+    // An outage makes every hold and every instance look late.
+    let isUnsure = false;
+    for (const name of queueNames(reader, 'locks', '')) {
+      const finding = stuckLock(parts, name);
+      if (finding !== null && isSettled) findings.push(finding);
+      isUnsure ||= finding !== null && !isSettled;
+      yield finding === null ? 1 : undefined;
+    }
+    for (const name of parts.reports.overruns.keys()) {
+      const finding = overrunLock(parts, name);
+      if (finding !== null && !(isSettled && stuckLock(parts, name) !== null)) findings.push(finding);
+      yield finding === null ? 1 : undefined;
+    }
+    for (const finding of yield* idleElections(parts)) findings.push(finding);
+    const starts = yield* failedStarts(parts);
+    for (const prefix of new Set([...reader.readers.prefixes(), ...starts.map(({ writes }) => writes.prefix)])) {
+      const all = [...(yield* casesOf(parts, prefix)), ...starts.filter(({ writes }) => writes.prefix === prefix)];
+      const cases = isSettled ? all : all.filter((each) => isRejecting(each.reader));
+      if (cases.length > 0) findings.push(settingFinding(parts, prefix, cases));
+      else isUnsure ||= all.length > 0;
+    }
+    const gaps = !node.isReady
+      ? ['this node has no leader, or has not caught up with it']
+      : isUnsure
+        ? [
+            `after a start or an outage, a node needs ${SETTLE_MS / 1_000} s to tell whether a lock or an instance hangs`,
+          ]
+        : [];
+    return { findings, gaps, revision };
+  }
+
+  /** Notes whether the node serves. A frozen process has missed its samples, so that is an outage too. */
+  private isSettled(): boolean {
+    if (!this.node.isReady) return false;
+    const nowMs = this.clock.nowMs();
+    if (nowMs - this.servedAtMs > OUTAGE_MS) this.settledAtMs = nowMs + SETTLE_MS;
+    this.servedAtMs = nowMs;
+    return nowMs >= this.settledAtMs;
+  }
+}

@@ -1,0 +1,197 @@
+import { isLockOfJob, PROBLEM_AFTER_MS, STALLED_LABEL } from '@latchkey/contracts';
+import type { Clock } from '@latchkey/replica';
+import { queueNeed, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
+import type { Guard } from '../../auth/principal.js';
+import { lastInstanceOf } from '../../wire/wire-instance.js';
+import type { LockView } from '../../locks/lock-view.js';
+import { textOfBytes } from '../../wire/key-text.js';
+import type { ClientReports } from './client-reports.js';
+import { cycleOf, freedBy, type Claim } from './deadlocks.js';
+import {
+  commandLine,
+  durationText,
+  FAILURES_IN_A_ROW,
+  firstOf,
+  instanceText,
+  REMEMBERED_MS,
+  type Finding,
+} from './finding.js';
+import { isReader, type PastWaits } from './past-waits.js';
+
+const MAX_OWNER_CHARACTERS = 200;
+const ONCE = 'once/';
+/** A hold is out of the ordinary if it lasts this many times as long as each of at least three earlier ones. */
+const UNUSUAL_FACTOR = 10;
+const MIN_USUAL_HOLDS = 3;
+const MAX_EVICTIONS = 20;
+
+export type LockParts = {
+  readonly reader: StateReader;
+  readonly clock: Clock;
+  readonly locks: LockView;
+  readonly waits: PastWaits;
+  readonly reports: ClientReports;
+  /** Prefixes of names, as byte strings. */
+  readonly longHolds: readonly string[];
+};
+
+/** Jobs and groups have entries of their own. */
+const isExempt = ({ longHolds }: LockParts, name: string): boolean =>
+  (isLockOfJob(name) && !name.startsWith(ONCE)) || longHolds.some((each) => name.startsWith(each));
+
+/** A `runOnce` has no `maxHoldMs`, so a hold of its lock fails only by a throw. */
+export const isLockOfOnce = (name: string): boolean => name.startsWith(ONCE);
+
+/** The token keeps a command that is pasted late from evicting a healthy successor. */
+const unlock = ({ name, record }: Claim): string =>
+  commandLine('unlock', textOfBytes(name), `--fencing-token ${record.createRevision}`);
+
+function findingOf(name: string, describe: Finding['describe']): Finding {
+  const isOnce = isLockOfOnce(name);
+  const needs = [queueNeed('read', 'locks', name)];
+  return {
+    kind: isOnce ? 'once' : 'lock',
+    name: textOfBytes(isOnce ? name.slice(ONCE.length) : name),
+    needs,
+    describe,
+  };
+}
+
+/**
+ * The lock's problem, if a hold has kept callers out for a minute, and one waits or has lately failed.
+ * Null at once for a lock that no other caller wants. @param name as a byte string
+ */
+export function stuckLock(parts: LockParts, name: string): Finding | null {
+  const { reader, clock, locks, waits } = parts;
+  const length = reader.queueLength('locks', name);
+  if (length < (waits.of(name) === undefined ? 2 : 1) || isExempt(parts, name)) return null;
+  const nowMs = clock.wallTimeMs();
+  const holders = holdersOf(reader, name);
+  const isOld = (entry: QueueEntryInfo): boolean => nowMs - locks.grantedAtMs(name, entry) >= PROBLEM_AFTER_MS;
+  const [first] = holders;
+  // Without a holder, a `lockAll` at the front waits for another lock, and that one has the problem, if any has.
+  if (first === undefined || !isOld(first) || reader.queueKeyDetails(first.record.key)?.terms.ttlMs !== undefined)
+    return null;
+  // One reader keeps all writers out, however many others come and go.
+  const isShared = isReader(reader, first.record);
+  const sinceMs = isShared ? locks.grantedAtMs(name, first) : lastGrantMs(parts, name, holders.at(-1) ?? first);
+  if (nowMs - sinceMs < PROBLEM_AFTER_MS) return null;
+  const waiterCount = length - holders.length;
+  const waiting =
+    waiterCount === 0
+      ? failureText(parts, name, sinceMs)
+      : `${waiterCount} ${waiterCount === 1 ? 'caller waits' : 'callers wait'}`;
+  if (waiting === null) return null;
+  const isOnce = isLockOfOnce(name);
+  const state = isOnce ? 'it has been running' : isShared ? 'a reader has kept writers out' : 'it has granted nothing';
+  const evicted = (isShared ? holders.filter(isOld).slice(0, MAX_EVICTIONS) : [first]).map((each) => ({
+    ...each,
+    name,
+  }));
+  return findingOf(name, (may) => {
+    const advice = holders.length === 1 ? deadlockAdvice(parts, { ...first, name }, may) : null;
+    return {
+      cause: `${state} for ${durationText(nowMs - sinceMs)}, and ${waiting}`,
+      details: [
+        ...firstOf(holders, (holder) => holderText(locks, name, holder)),
+        ...(advice === null ? [] : [advice.detail]),
+        ...(isOnce && advice === null
+          ? ['if it hangs, stop that process; after the command, the next caller runs the function again']
+          : []),
+      ],
+      command: advice?.command ?? evicted.map(unlock).join('; '),
+    };
+  });
+}
+
+/** One eviction ends a deadlock, and a second would abort the work that it has freed. So its locks share one command. */
+function deadlockAdvice(
+  parts: LockParts,
+  holder: Claim,
+  may: Guard['may'],
+): { readonly detail: string; readonly command: string } | null {
+  const mayRead = ({ name }: Claim): boolean => may(queueNeed('read', 'locks', name));
+  const cycle = cycleOf(parts, holder, (name) => stuckLock(parts, name) !== null);
+  const [oldest] = cycle;
+  if (oldest !== undefined && cycle.every(mayRead)) {
+    const names = cycle.map(({ name }) => textOfBytes(name)).join(', ');
+    return {
+      detail: `probably a deadlock: the processes that hold ${names} wait for each other, so one release is enough`,
+      command: unlock(oldest),
+    };
+  }
+  const freed = freedBy(parts, holder);
+  if (freed === undefined || !mayRead(freed)) return null;
+  return {
+    detail: `that process has just got ${textOfBytes(freed.name)} after a long wait, and may be working again; look again in a minute`,
+    command: commandLine('locks', textOfBytes(holder.name)),
+  };
+}
+
+/** Grants follow the order of the queue. The history has those from before this node started. */
+function lastGrantMs({ reader, locks, waits }: LockParts, name: string, last: QueueEntryInfo): number {
+  const finished = reader.lockHistory.holds(name).map(({ fromMs }) => fromMs);
+  return Math.max(waits.of(name)?.grantedAtMs ?? -Infinity, locks.grantedAtMs(name, last), ...finished);
+}
+
+/** Null unless a caller has lately failed on the hold that began at `sinceMs`. */
+function failureText({ reader, clock, waits }: LockParts, name: string, sinceMs: number): string | null {
+  const nowMs = clock.wallTimeMs();
+  const { waitedAtMs = -Infinity, triedAtMs = -Infinity } = waits.of(name) ?? {};
+  // A caller that fails on an old hold may be a rare one, and will fail again.
+  const counts = (atMs: number): boolean =>
+    nowMs - atMs < (atMs - sinceMs < PROBLEM_AFTER_MS ? PROBLEM_AFTER_MS : REMEMBERED_MS);
+  if (counts(waitedAtMs)) return `a caller failed to get it ${durationText(nowMs - waitedAtMs)} ago`;
+  if (!counts(triedAtMs)) return null;
+  const usual = reader.lockHistory.holds(name).filter(({ reason }) => reason === 'released');
+  const longestMs = Math.max(...usual.map(({ fromMs, untilMs }) => untilMs - fromMs));
+  if (usual.length < MIN_USUAL_HOLDS || nowMs - sinceMs < UNUSUAL_FACTOR * longestMs) return null;
+  return `a caller was refused ${durationText(nowMs - triedAtMs)} ago; earlier holds took less than ${durationText(longestMs + 1_000)}`;
+}
+
+/** The lock's problem, if its last holders have all reached `maxHoldMs`, or thrown in `runOnce`. @param name as a byte string */
+export function overrunLock(parts: LockParts, name: string): Finding | null {
+  const { reader, clock, reports } = parts;
+  const overruns = reports.overruns.get(name);
+  if (overruns === undefined || clock.wallTimeMs() - overruns.atMs >= REMEMBERED_MS || isExempt(parts, name))
+    return null;
+  const holds = reader.lockHistory.holds(name);
+  const inTime = holds.findLastIndex(
+    ({ fencingToken, reason }) => reason === 'released' && !overruns.tokens.includes(fencingToken),
+  );
+  const failed = holds
+    .slice(inTime + 1)
+    .filter(({ reason }) => reason === 'released')
+    .reverse();
+  if (failed.length < FAILURES_IN_A_ROW) return null;
+  return findingOf(name, () => ({
+    cause: isLockOfOnce(name)
+      ? `its last ${failed.length} runs have all thrown an error; see the logs of their instances`
+      : `its last ${failed.length} holders have all reached maxHoldMs; their work hangs, or needs a higher limit`,
+    details: failed
+      .slice(0, FAILURES_IN_A_ROW)
+      .map(
+        ({ entryId: { leaseId }, fromMs, untilMs, fencingToken }) =>
+          `held for ${durationText(untilMs - fromMs)} by ${instanceText(lastInstanceOf(reader, leaseId), leaseId)} (token ${fencingToken})`,
+      ),
+    command: commandLine('locks', textOfBytes(name), '--history'),
+  }));
+}
+
+/** The holders are at the front, and the waiters behind them may be many. */
+function holdersOf(reader: StateReader, name: string): readonly QueueEntryInfo[] {
+  for (let limit = 2; ; limit *= 8) {
+    const holders = reader.queue('locks', name, limit).filter(({ holding }) => holding);
+    if (holders.length < limit) return holders;
+  }
+}
+
+function holderText(locks: LockView, name: string, entry: QueueEntryInfo): string {
+  const { owner, instance = null, lease, fencingToken, sinceMs, delayed } = locks.holder('locks', name, entry);
+  const ownerText = (typeof owner === 'string' ? owner : JSON.stringify(owner)).slice(0, MAX_OWNER_CHARACTERS);
+  const who = `${owner === null ? '' : `${ownerText} on `}${instanceText(instance, lease)}`;
+  if (delayed === true) return `${who} has lost its session, and its lock delay runs (token ${fencingToken})`;
+  const stalledSince = instance?.labels[STALLED_LABEL];
+  const stall = stalledSince === undefined ? '' : `, whose main thread has been blocked since ${stalledSince}`;
+  return `held for ${durationText(sinceMs)} by ${who}${stall} (token ${fencingToken})`;
+}
