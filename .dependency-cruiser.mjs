@@ -5,7 +5,7 @@
 const lib = (name) => `^libs/${name}/`;
 const otherThan = (...allowed) => `^(?!${allowed.join('|')})`;
 const ADAPTER_SET_UP =
-  '^apps/server/src/node/(socketio-peer-transport|lmdb-log-store|postgres-log-store|memory-log-store)\\.ts$';
+  '^apps/server/src/adapters/(socketio-peer-transport|lmdb-log-store|postgres-log-store|memory-log-store)\\.ts$';
 /** The pure part of the scheduler. */
 const STEPS = 'libs/scheduler/src/steps/';
 const TEST_FILE = '\\.test\\.ts$|/test-support/';
@@ -354,11 +354,11 @@ export default {
     {
       name: 'adapters-chosen-in-one-place',
       comment:
-        'Which store and transport a node uses is decided in apps/server/src/node/adapters.ts alone; each adapter has one file that sets it up.',
+        'Which store and transport a node uses is decided in apps/server/src/adapters/adapters.ts alone; each adapter has one file that sets it up.',
       severity: 'error',
       from: {
         path: '^apps/server/',
-        pathNot: [TEST_FILE, '^apps/server/src/(node/adapters|plugins/stock-adapters)[.]ts$'],
+        pathNot: [TEST_FILE, '^apps/server/src/adapters/(adapters|stock-adapters)[.]ts$'],
       },
       to: { path: ADAPTER_SET_UP },
     },

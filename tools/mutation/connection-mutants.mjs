@@ -1,5 +1,5 @@
 const ADDRESSES = 'test/e2e/cluster/remembered-addresses.isolated.test.ts';
-const UPLOADS = 'apps/server/src/transport/uploads/message-uploads.isolated.system.test.ts';
+const UPLOADS = 'apps/server/src/connections/uploads/message-uploads.isolated.system.test.ts';
 const OTHER_CLUSTER = { release: '0.9.0', fix: 'A remembered address could lead to another cluster' };
 const MEMORY = { release: '0.9.0', fix: "A client could make a node's memory grow" };
 
@@ -47,7 +47,7 @@ export const CONNECTION_MUTANTS = [
   {
     id: 'message-may-drip-for-ever',
     breaks: 'a message that never ends keeps its memory',
-    file: 'apps/server/src/transport/uploads/message-uploads.ts',
+    file: 'apps/server/src/connections/uploads/message-uploads.ts',
     find: 'limitArrival(socket, () => webSocket.terminate())',
     replace: 'undefined',
     tests: [UPLOADS, '--testNamePattern=client wire.*overdue'],
@@ -56,7 +56,7 @@ export const CONNECTION_MUTANTS = [
   {
     id: 'message-keeps-every-part',
     breaks: 'each byte of a message costs hundreds',
-    file: 'apps/server/src/transport/uploads/message-uploads.ts',
+    file: 'apps/server/src/connections/uploads/message-uploads.ts',
     find: 'partsOf(webSocket).forEach(joinSmallParts)',
     replace: 'partsOf(webSocket)',
     tests: [UPLOADS, '--testNamePattern=client wire.*no object'],
@@ -65,7 +65,7 @@ export const CONNECTION_MUTANTS = [
   {
     id: 'unread-pongs-pile-up',
     breaks: "pings fill a node's memory with pongs",
-    file: 'apps/server/src/transport/uploads/message-uploads.ts',
+    file: 'apps/server/src/connections/uploads/message-uploads.ts',
     find: 'limitUnreadPongs(webSocket, MAX_UNREAD_PONGS)',
     replace: 'limitUnreadPongs(webSocket, 0)',
     tests: [UPLOADS, '--testNamePattern=client wire.*reads no pongs'],

@@ -1,13 +1,13 @@
-const EXCLUSION = ['apps/server/src/locks/mutual-exclusion.test.ts'];
-const LOCKS = ['apps/server/src/locks/locks.controller.test.ts'];
-const PRECONDITIONS = ['apps/server/src/transport/http/preconditions/preconditions.test.ts'];
+const EXCLUSION = ['apps/server/src/features/locks/mutual-exclusion.test.ts'];
+const LOCKS = ['apps/server/src/features/locks/locks.controller.test.ts'];
+const PRECONDITIONS = ['apps/server/src/api/routes/preconditions.test.ts'];
 
 /** Mistakes in the HTTP and Socket.IO APIs that give a lock two holders, or one that has gone. */
 export const SERVER_MUTANTS = [
   {
     id: 'api-lock-shared-by-default',
     breaks: 'two clients hold a plain lock',
-    file: 'apps/server/src/locks/acquire-request.ts',
+    file: 'apps/server/src/features/locks/acquire-request.ts',
     find: "? 'exclusive' :",
     replace: "? 'shared' :",
     tests: LOCKS,
@@ -15,7 +15,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'api-weight-dropped',
     breaks: 'a semaphore grants more than its permits',
-    file: 'apps/server/src/locks/acquire-request.ts',
+    file: 'apps/server/src/features/locks/acquire-request.ts',
     find: 'weight: body.weight ?? undefined,',
     replace: '',
     tests: LOCKS,
@@ -23,7 +23,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'api-lock-delay-dropped',
     breaks: 'a successor starts while an expired holder may still write',
-    file: 'apps/server/src/locks/acquire-request.ts',
+    file: 'apps/server/src/features/locks/acquire-request.ts',
     find: 'lockDelayMs: body.lockDelayMs ?? undefined,',
     replace: '',
     tests: EXCLUSION,
@@ -31,7 +31,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'http-release-ignores-caller',
     breaks: "one caller releases another's hold",
-    file: 'apps/server/src/locks/locks.controller.ts',
+    file: 'apps/server/src/features/locks/locks.controller.ts',
     find: ', caller: caller ?? undefined',
     replace: '',
     tests: EXCLUSION,
@@ -39,7 +39,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'http-release-repeated',
     breaks: "a repeated release ends the lease's next hold",
-    file: 'apps/server/src/locks/locks.controller.ts',
+    file: 'apps/server/src/features/locks/locks.controller.ts',
     find: ', { idempotencyKey });',
     replace: ');',
     tests: EXCLUSION,
@@ -47,7 +47,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'socket-release-ignores-caller',
     breaks: "one caller releases another's hold",
-    file: 'apps/server/src/locks/locks.gateway.ts',
+    file: 'apps/server/src/features/locks/locks.gateway.ts',
     find: ', caller: caller ?? undefined',
     replace: '',
     tests: EXCLUSION,
@@ -55,7 +55,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'http-eviction-ignores-token',
     breaks: 'If-Match with an old fencing token evicts the successor',
-    file: 'apps/server/src/locks/conditional-release.ts',
+    file: 'apps/server/src/features/locks/conditional-release.ts',
     find: 'holders.find(({ fencingToken }) => allows(precondition, fencingToken))',
     replace: 'holders[0]',
     tests: PRECONDITIONS,
@@ -63,7 +63,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'http-eviction-not-atomic',
     breaks: 'a hold that began after the check of If-Match is evicted',
-    file: 'apps/server/src/locks/conditional-release.ts',
+    file: 'apps/server/src/features/locks/conditional-release.ts',
     find: "{ range: { key }, target: 'createRevision', result: 'equal', operand: fencingToken },",
     replace: '',
     tests: EXCLUSION,
@@ -71,7 +71,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'http-put-ignores-revision',
     breaks: 'two compare-and-set writes both succeed',
-    file: 'apps/server/src/kv/conditional-write.ts',
+    file: 'apps/server/src/features/kv/conditional-write.ts',
     find: '{ ...put, ifRevision }',
     replace: 'put',
     tests: PRECONDITIONS,
@@ -79,7 +79,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'http-keepalive-ignores-holding',
     breaks: 'an evicted holder is never told',
-    file: 'apps/server/src/leases/leases.controller.ts',
+    file: 'apps/server/src/features/leases/leases.controller.ts',
     find: ', holding: holding ?? undefined',
     replace: '',
     tests: EXCLUSION,
@@ -87,7 +87,7 @@ export const SERVER_MUTANTS = [
   {
     id: 'api-proclaim-not-atomic',
     breaks: 'a deposed leader is told that it still leads',
-    file: 'apps/server/src/elections/elections.service.ts',
+    file: 'apps/server/src/features/elections/elections.service.ts',
     find: 'if (!succeeded) throw notLeader();',
     replace: '',
     tests: EXCLUSION,

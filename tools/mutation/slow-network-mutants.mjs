@@ -129,7 +129,7 @@ export const SLOW_NETWORK_MUTANTS = [
   {
     id: 'upload-unconfirmed',
     breaks: 'a client leaves the node that is receiving its upload',
-    file: 'apps/server/src/transport/uploads/message-uploads.ts',
+    file: 'apps/server/src/connections/uploads/message-uploads.ts',
     find: 'if (webSocket.bufferedAmount === 0) webSocket.pong();',
     replace: '',
     tests: ['test/e2e/cluster/slow-network.test.ts', '--testNamePattern=through an upload'],

@@ -4,7 +4,7 @@ import { connect, type AddressInfo, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { createServer as createTlsServer } from 'node:https';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { UnreadAnswers } from '../../../apps/server/src/transport/http/unread-answers.js';
+import { UnreadAnswers } from '../../../apps/server/src/connections/limits/unread-answers.js';
 import { TestAuthority } from '../../support/certificates.js';
 import { MIB } from './limit-case.js';
 

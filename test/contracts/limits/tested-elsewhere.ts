@@ -19,7 +19,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Config: Changed files', 'test/e2e/sync/one-change', 'a folder above the limit'],
   ['Config: Exported file', 'libs/config/src/jobs/config-jobs', 'indentation makes huge'],
   ['Config: Values that wait', 'libs/node-service/src/config/commit/schema-checker', 'a limited amount of values'],
-  ['Config: Reading or writing', 'apps/server/src/config/forked-config-jobs', 'names the time limit'],
+  ['Config: Reading or writing', 'apps/server/src/config-jobs/forked-config-jobs', 'names the time limit'],
   ['Roll-outs: Running in one', ROLLOUTS, 'has limits on readers and on running roll-outs'],
   ['Roll-outs: Reporting', ROLLOUTS, 'has limits on readers and on running roll-outs'],
   ['Plans: Running in one', ROLLOUTS, 'has limits on plans'],
@@ -62,7 +62,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Node: Pending membership', 'libs/replica/src/membership-calls', 'above the limit'],
   ['Node: Concurrent backups', 'apps/server/src/backup/backups', 'is made for few at a time'],
   ['Node: Checkpoint readers', 'libs/storage-lmdb/src/lmdb-stores', 'limits open views'],
-  ['HTTP: Pause in reading', 'apps/server/src/transport/http/unread-answers', 'cost their client the connection'],
+  ['HTTP: Pause in reading', 'apps/server/src/connections/limits/unread-answers', 'cost their client the connection'],
   ['SDK: Pending requests', 'apps/sdk/src/requests/request-pipeline', 'keep out one more'],
   ['Nest: [Delay of a cron run', 'apps/sdk/src/nest/cron/cron-once', 'that an outage delays by'],
   ['Nest: [Running work', 'apps/sdk/src/nest/locks/locked', 'outlasts shutdownTimeoutMs'],
@@ -70,7 +70,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Audit: [Entries kept', 'libs/state-machine/src/auth/auth', 'is bounded'],
   ['Test kit: [Nodes', 'libs/testing/src/test-cluster', 'names what is wrong with an argument'],
   ['Client wire: Unacknowledged', 'libs/state-machine/src/apply/exactly-once', 'too many answers are unacknowledged'],
-  ['Plug-ins: Options', 'apps/server/src/plugins/load-plugin', 'refuses a wrong setting'],
+  ['Plug-ins: Options', 'apps/server/src/adapters/load-plugin', 'refuses a wrong setting'],
   ['Plug-ins: Command', 'apps/server/src/embedding/custom-replica', 'too large or not bytes'],
 ];
 

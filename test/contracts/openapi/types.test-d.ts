@@ -2,9 +2,9 @@
 import type { ResultOf } from '@latchkey/contracts';
 import type { RequestPipeline } from '../../../apps/sdk/src/requests/request-pipeline.js';
 import type { RequestPort } from '../../../apps/sdk/src/requests/request-port.js';
-import { ApiRoute } from '../../../apps/server/src/docs/api-route.js';
+import { ApiRoute } from '../../../apps/server/src/api/routes/api-route.js';
 import type { LazyList } from '../../../apps/server/src/json/json-chunks.js';
-import type { ApiRequests } from '../../../apps/server/src/transport/api-requests.js';
+import type { ApiRequests } from '../../../apps/server/src/api/requests/api-requests.js';
 
 export async function requestsAreExact(requests: ApiRequests): Promise<unknown> {
   const body = { key: 'a', colour: 'blue' };

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { WitnessFile } from '../../../apps/server/src/node/witness-file.js';
+import { WitnessFile } from '../../../apps/server/src/copies/witness-file.js';
 import { ROOT } from '../../repo/rules/source-files.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { scratchDirectory } from '../../support/scratch.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createLoggers } from '../../../apps/server/src/logging/part-logger.js';
-import { startNode } from '../../../apps/server/src/node-process.js';
+import { startNode } from '../../../apps/server/src/application/node-process.js';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';
 import { runCli } from '../../support/cli.js';
 import { scratchDirectory } from '../../support/scratch.js';

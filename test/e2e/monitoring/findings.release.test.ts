@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { newEncryptionKey } from '../../../apps/cli/src/cluster/encryption-keys.js';
 import { diagnose } from '../../../apps/cli/src/doctor/diagnose.js';
 import { collectEvidence } from '../../../apps/cli/src/doctor/evidence.js';
-import { createMemoryStores } from '../../../apps/server/src/plugins/stock-adapters.js';
+import { createMemoryStores } from '../../../apps/server/src/adapters/stock-adapters.js';
 import { LogStoreError } from '@latchkey/replica';
 import type { Stores } from '@latchkey/node-service';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';

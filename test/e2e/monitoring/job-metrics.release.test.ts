@@ -5,8 +5,8 @@ import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vite
 import { CronKeys, STALLED_LABEL } from '@latchkey/contracts';
 import { JOB_PROBLEM_KINDS, type GroupStatus, type JobStatus } from '@latchkey/job-status';
 import { connect, type Latchkey } from '@latchkey/sdk';
-import { MAX_NAMED } from '../../../apps/server/src/metrics/jobs/exposition.js';
-import { MAX_READ_SUBJECTS } from '../../../apps/server/src/metrics/jobs/take-reading.js';
+import { MAX_NAMED } from '../../../apps/server/src/job-metrics/exposition.js';
+import { MAX_READ_SUBJECTS } from '../../../apps/server/src/job-metrics/take-reading.js';
 import { startMemoryNode } from '../../../apps/server/src/test-support/memory-node.js';
 import { run } from '../../support/cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';

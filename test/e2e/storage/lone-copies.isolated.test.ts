@@ -2,7 +2,7 @@ import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { createLoggers } from '../../../apps/server/src/logging/part-logger.js';
-import { startNode } from '../../../apps/server/src/node-process.js';
+import { startNode } from '../../../apps/server/src/application/node-process.js';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';
 import { bootId } from '../../../libs/storage-lmdb/src/identity/boot-id.js';
 import { chances } from '../../support/chances.js';

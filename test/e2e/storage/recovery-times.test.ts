@@ -1,7 +1,7 @@
 import { LogStoreError } from '@latchkey/replica';
 import { MemoryLogStore } from '@latchkey/storage-memory';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { createStores } from '../../../apps/server/src/node/adapters.js';
+import { createStores } from '../../../apps/server/src/adapters/adapters.js';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';
 import { ServiceCluster } from '../../support/service-cluster.js';
 

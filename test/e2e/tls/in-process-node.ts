@@ -1,6 +1,6 @@
 import { expect, type TestContext } from 'vitest';
 import { createLoggers } from '../../../apps/server/src/logging/part-logger.js';
-import { startNode } from '../../../apps/server/src/node-process.js';
+import { startNode } from '../../../apps/server/src/application/node-process.js';
 import { readSettings } from '../../../apps/server/src/settings/read-settings.js';
 import type { NodeSettings } from '../../../apps/server/src/settings/settings.js';
 

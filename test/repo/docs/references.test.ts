@@ -33,7 +33,7 @@ describe('the documentation', () => {
   });
 
   it('lists exactly the metrics that a node defines', () => {
-    const sources = readDocuments(/^apps\/server\/src\/metrics\/.*(?<!\.test)\.ts$/);
+    const sources = readDocuments(/^apps\/server\/src\/(features\/|job-)metrics\/.*(?<!\.test)\.ts$/);
     const defined = sources.flatMap(({ text }) => text.match(/(?<=')(latchkey|process)_\w+/g) ?? []);
     const page = readSource('docs/reference/metrics.md');
     expect(defined).toContain('latchkey_term');

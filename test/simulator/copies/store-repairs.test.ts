@@ -16,8 +16,8 @@ import {
   type StateMeta,
 } from '@latchkey/state-machine';
 import { describe, expect, it, vi, type MockInstance } from 'vitest';
-import { renewStore } from '../../../apps/server/src/standby/copies/renew-store.js';
-import { storeRepairs } from '../../../apps/server/src/standby/copies/store-repairs.js';
+import { renewStore } from '../../../apps/server/src/copies/renew-store.js';
+import { storeRepairs } from '../../../apps/server/src/copies/store-repairs.js';
 import { grant, lease, put } from '../../../libs/state-machine/src/test-support/commands.js';
 import { timedEnter } from '../../../libs/state-machine/src/test-support/lock-commands.js';
 import { LogWriter, NODE_ID } from './test-support/log-writer.js';

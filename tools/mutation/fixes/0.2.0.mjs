@@ -32,7 +32,7 @@ export const FIXES_0_2 = [
   {
     id: 'stream-ignores-new-history',
     breaks: 'an event stream goes silent',
-    file: 'apps/server/src/transport/http/resume-point.ts',
+    file: 'apps/server/src/api/streams/resume-point.ts',
     find: 'return { fromRevision: revision + 1, seen };',
     replace: 'return { fromRevision: revision + 1, seen: { revision: 0 } };',
     tests: ['test/e2e/cluster/history-change.test.ts', '--testNamePattern=resume from the old history'],

@@ -84,7 +84,7 @@ export const FIXES_0_3 = [
   {
     id: 'refusal-before-permission',
     breaks: 'a caller learns about what it may not read',
-    file: 'apps/server/src/transport/api-requests.ts',
+    file: 'apps/server/src/api/requests/api-requests.ts',
     find: 'this.access.authorize(this.principal, needs)',
     replace: 'Promise.resolve()',
     tests: [
@@ -237,7 +237,7 @@ export const FIXES_0_3 = [
   {
     id: 'proclamation-refused-before-permission',
     breaks: 'a reader gets LOCK_NOT_HELD instead of 403',
-    file: 'apps/server/src/elections/elections.service.ts',
+    file: 'apps/server/src/features/elections/elections.service.ts',
     find: 'await requests.authorize(',
     replace: 'void Array.of(',
     tests: ['test/contracts/permissions/names-and-options.test.ts', '--testNamePattern=before it says why'],
@@ -256,7 +256,7 @@ export const FIXES_0_3 = [
   {
     id: 'watch-compacted-before-permission',
     breaks: 'a caller without a grant gets COMPACTED instead of 403',
-    file: 'apps/server/src/kv/watch.controller.ts',
+    file: 'apps/server/src/features/kv/watch.controller.ts',
     find: 'const { fromRevision } = point;',
     replace:
       "const { fromRevision } = point; if (fromRevision <= this.node.state.reader.compactRevision) throw wireError('COMPACTED', 'compacted');",

@@ -52,7 +52,7 @@ export const FIXES_0_5 = [
   {
     id: 'full-node-gives-no-verdict',
     breaks: 'a needed node is stopped without a verdict',
-    file: 'apps/server/src/transport/http/limits/connection-limit.ts',
+    file: 'apps/server/src/connections/limits/connection-limit.ts',
     find: '|v1\\/safe-to-stop',
     replace: '',
     tests: ['test/distribution/helm/pre-stop-guard.test.ts', '--testNamePattern=at its connection limit'],

@@ -12,7 +12,7 @@ export const FIXES_2_0_NODES = [
   {
     id: 'lone-node-trusts-a-copy',
     breaks: 'a token is issued twice',
-    file: 'apps/server/src/standby/copies/guard-alone.ts',
+    file: 'apps/server/src/copies/guard-alone.ts',
     find: 'if (isAlone(durable, parts.settings))',
     replace: 'if (false)',
     tests: ['test/e2e/storage/lone-copies.isolated.test.ts'],

@@ -1,7 +1,7 @@
 import type { ChangeContext, ConfigNote, ConfigWarning } from '@latchkey/contracts';
 import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type * as z from 'zod';
-import type { GetSettingHistoryResponse, SettingVersion } from '../../../server/src/config/config.schemas.js';
+import type { GetSettingHistoryResponse, SettingVersion } from '../../../server/src/api/responses/config.schemas.js';
 import { POLL_MS, useAuth } from '../api/queries.js';
 import { request } from '../api/request.js';
 

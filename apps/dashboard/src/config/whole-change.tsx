@@ -4,7 +4,7 @@ import { Text } from '@mantine/core';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import type * as z from 'zod';
-import type { Diff } from '../../../server/src/config/config.schemas.js';
+import type { Diff } from '../../../server/src/api/responses/config.schemas.js';
 import { request } from '../api/request.js';
 import { Notice } from '../components/tones.js';
 import { counted } from '../format.js';

@@ -1,7 +1,7 @@
 import type { ConfigNote, ConfigWarning } from '@latchkey/contracts';
 import type * as z from 'zod';
-import type { ImportNamespaceResponse } from '../../../server/src/config/config.schemas.js';
-import type { KeyList } from '../../../server/src/kv/kv.schemas.js';
+import type { ImportNamespaceResponse } from '../../../server/src/api/responses/config.schemas.js';
+import type { KeyList } from '../../../server/src/api/responses/kv.schemas.js';
 import { request } from '../api/request.js';
 import { namespaceRoute, textOf } from '../config/settings-api.js';
 import type { Edit } from './edit.js';

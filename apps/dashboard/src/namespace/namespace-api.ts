@@ -5,7 +5,7 @@ import type {
   ListSchemasResponse,
   ListSettingsResponse,
   SettingEntry,
-} from '../../../server/src/config/config.schemas.js';
+} from '../../../server/src/api/responses/config.schemas.js';
 import { LIVE, POLL_MS, useAuth, useLive } from '../api/queries.js';
 import { hasCode, request } from '../api/request.js';
 import { namespaceRoute, textOf } from '../config/settings-api.js';

@@ -3,7 +3,7 @@ import { Button, Group, Loader, Stack, Text } from '@mantine/core';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import type * as z from 'zod';
-import type { Plan as PlanResponse } from '../../../server/src/config/config.schemas.js';
+import type { Plan as PlanResponse } from '../../../server/src/api/responses/config.schemas.js';
 import { queryClient } from '../api/queries.js';
 import { Paged } from '../components/listing.js';
 import { Panel } from '../components/panel.js';

@@ -1,7 +1,7 @@
 import type { ReaderStatus, ResultOf, RolloutSummary } from '@latchkey/contracts';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type * as z from 'zod';
-import type { RolloutStatus } from '../../../server/src/rollouts/rollouts.schemas.js';
+import type { RolloutStatus } from '../../../server/src/api/responses/rollouts.schemas.js';
 import { POLL_MS, pollMsOfList, useLive } from '../api/queries.js';
 import { request } from '../api/request.js';
 import { namespaceRoute } from '../config/settings-api.js';

@@ -3,14 +3,14 @@ import { ApiTags } from '@nestjs/swagger';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { AccessControl, ClusterNode, WireError, type Loggers, type Principal } from '@latchkey/node-service';
 import { tokenIdOf } from '@latchkey/state-machine';
-import { ApiFileRoute } from '../docs/api-route.js';
-import { Caller } from '../auth/auth.guard.js';
+import { ApiFileRoute } from '../api/routes/api-route.js';
+import { Caller } from '../admission/auth.guard.js';
 import { LOGGERS } from '../logging/part-logger.js';
-import { OriginPolicy } from '../origins/origin-policy.js';
+import { OriginPolicy } from '../admission/origin-policy.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { Backups, type OpenBackup } from './backups.js';
 import { sendBackup } from './send-backup.js';
-import { StreamedReply } from '../transport/http/route-parameters.js';
+import { StreamedReply } from '../api/routes/route-parameters.js';
 
 /** The whole state as one file; see docs/reference/backups.md. */
 @ApiTags('Cluster')

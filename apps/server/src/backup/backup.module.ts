@@ -1,7 +1,7 @@
 import { Module } from '@nestjs/common';
 import { ClusterNode, VERSION } from '@latchkey/node-service';
 import type { Clock } from '@latchkey/replica';
-import { CLOCK } from '../node/tokens.js';
+import { CLOCK } from '../injection-tokens.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
 import { BackupController } from './backup.controller.js';
 import { Backups } from './backups.js';

@@ -6,7 +6,12 @@ import { decodeMeta, key, StateMachine, type Command } from '@latchkey/state-mac
 import { beforeEach, describe, expect, it } from 'vitest';
 import { LocalLog } from '../../../../libs/node-service/src/leases/lessor/test-support/local-log.js';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
-import { MemoryCheckpointStore, MemoryDisk, MemoryIdentityStore, MemoryLogStore } from '../node/memory-log-store.js';
+import {
+  MemoryCheckpointStore,
+  MemoryDisk,
+  MemoryIdentityStore,
+  MemoryLogStore,
+} from '../adapters/memory-log-store.js';
 import { restoreNode } from './restore-node.js';
 
 const TARGET = { clusterId: 'new', nodeId: nodeId('n1'), peers: new Map([[nodeId('n1'), 'http://127.0.0.1:7401']]) };

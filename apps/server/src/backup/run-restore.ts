@@ -1,6 +1,6 @@
 import { BackupDamaged, BackupNewer } from '@latchkey/backup';
 import { LogStoreError } from '@latchkey/replica';
-import { createStores } from '../node/adapters.js';
+import { createStores } from '../adapters/adapters.js';
 import { readSettings } from '../settings/read-settings.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { SettingsError } from '../settings/settings-error.js';

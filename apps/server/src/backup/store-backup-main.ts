@@ -3,7 +3,7 @@
 import 'reflect-metadata';
 import { open, writeFile } from 'node:fs/promises';
 import { VERSION } from '@latchkey/node-service';
-import { openStoppedStore } from '../node/adapters.js';
+import { openStoppedStore } from '../adapters/adapters.js';
 import { backUpStore } from './store-backup.js';
 
 const PRIVATE_FILE = 0o600;

@@ -13,8 +13,8 @@ import {
   type ReplicaObserver,
   type ReplicaStatus as DriverStatus,
 } from '@latchkey/replica';
-import { createPeerTransport, createStores } from '../node/adapters.js';
-import { SYSTEM_RANDOM } from '../node/system-random.js';
+import { createPeerTransport, createStores } from '../adapters/adapters.js';
+import { SYSTEM_RANDOM } from '../adapters/system-random.js';
 import { createLoggers } from '../logging/part-logger.js';
 import type { MemberOptions } from './member-options.js';
 import { settingsOfOptions } from './settings-of-options.js';

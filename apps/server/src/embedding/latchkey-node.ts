@@ -1,6 +1,6 @@
 import type { OnApplicationShutdown } from '@nestjs/common';
 import type { Loggers } from '@latchkey/node-service';
-import type { RunningNode } from '../node-process.js';
+import type { RunningNode } from '../application/node-process.js';
 import type { MemberOptions } from './member-options.js';
 
 export type LatchkeyServerOptions = MemberOptions & {
@@ -27,7 +27,7 @@ export class LatchkeyNode implements OnApplicationShutdown {
   static async start({ onFailure, ...options }: LatchkeyServerOptions, loggers: Loggers): Promise<LatchkeyNode> {
     // Loaded here, after the host's Nest has installed reflect-metadata.
     const { settingsOfOptions } = await import('./settings-of-options.js');
-    const { startNode } = await import('../node-process.js');
+    const { startNode } = await import('../application/node-process.js');
     const logger = loggers.part('node');
     let hasFailed = false;
     const fail = async (error: unknown): Promise<void> => {

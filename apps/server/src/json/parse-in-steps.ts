@@ -1,5 +1,5 @@
 import type { Steps } from '@latchkey/scheduler';
-import { endOfString } from '../transport/http/json-outline.js';
+import { endOfString } from './json-outline.js';
 
 /** `JSON.parse` needs a few milliseconds for this much of the densest text. */
 const PIECE_CHARACTERS = 32 * 1024;

@@ -7,7 +7,7 @@ import { QueueTimes } from '../../../../libs/node-service/src/locks/queue-times.
 import { createLoggers } from '../logging/part-logger.js';
 import { readSettings } from '../settings/read-settings.js';
 import { NodeModule } from './node.module.js';
-import { NODE_SERVICE } from './tokens.js';
+import { NODE_SERVICE } from '../injection-tokens.js';
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -20,14 +20,14 @@ import {
   type Stores,
 } from '@latchkey/node-service';
 import type { Clock, PeerTransport } from '@latchkey/replica';
-import { ForkedConfigJobs } from '../config/forked-config-jobs.js';
+import { ForkedConfigJobs } from '../config-jobs/forked-config-jobs.js';
 import { LOGGERS } from '../logging/part-logger.js';
 import { SETTINGS, type NodeSettings } from '../settings/settings.js';
-import { guardAlone } from '../standby/copies/guard-alone.js';
-import { createPeerTransport, createStores } from './adapters.js';
-import { WitnessFile } from './witness-file.js';
-import { SYSTEM_RANDOM } from './system-random.js';
-import { CLOCK, NODE_SERVICE } from './tokens.js';
+import { guardAlone } from '../copies/guard-alone.js';
+import { createPeerTransport, createStores } from '../adapters/adapters.js';
+import { WitnessFile } from '../copies/witness-file.js';
+import { SYSTEM_RANDOM } from '../adapters/system-random.js';
+import { CLOCK, NODE_SERVICE } from '../injection-tokens.js';
 
 export type NodeModuleOptions = {
   readonly settings: NodeSettings;

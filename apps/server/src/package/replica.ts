@@ -7,7 +7,7 @@ export {
   createMemoryStores,
   createPostgresStores,
   createSocketIoTransport,
-} from '../plugins/stock-adapters.js';
+} from '../adapters/stock-adapters.js';
 export { storesFromKeyValue } from '../plugins/stores-from-key-value.js';
 
 export type {

@@ -12,10 +12,10 @@ import {
 } from '@latchkey/node-service';
 import { invariant } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
-import { buildNode, type BuiltNode } from '../node-process.js';
-import { NODE_SERVICE } from '../node/tokens.js';
+import { buildNode, type BuiltNode } from '../application/node-process.js';
+import { NODE_SERVICE } from '../injection-tokens.js';
 import type { NodeSettings } from '../settings/settings.js';
-import type { CopyGuard } from './copies/copy-guard.js';
+import type { CopyGuard } from '../copies/copy-guard.js';
 import type { FailedLoads } from './failed-loads.js';
 
 export type CandidateParts = {

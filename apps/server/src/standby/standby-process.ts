@@ -9,12 +9,12 @@ import {
 } from '@latchkey/node-service';
 import { assertNever, invariant } from '@latchkey/raft';
 import type { Contact, Roster } from '@latchkey/replica';
-import { standbyMetrics } from '../metrics/standby-metrics.js';
-import { loadStandbyAdapters } from '../node/adapters.js';
-import { SYSTEM_RANDOM } from '../node/system-random.js';
+import { standbyMetrics } from '../features/metrics/standby-metrics.js';
+import { loadStandbyAdapters } from '../adapters/adapters.js';
+import { SYSTEM_RANDOM } from '../adapters/system-random.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { Candidate } from './candidate.js';
-import { CopyGuard } from './copies/copy-guard.js';
+import { CopyGuard } from '../copies/copy-guard.js';
 import { FailedLoads } from './failed-loads.js';
 import { Front } from './front/front.js';
 

@@ -1,5 +1,5 @@
 import { createLoggers } from '../logging/part-logger.js';
-import { startNode } from '../node-process.js';
+import { startNode } from '../application/node-process.js';
 import { readSettings } from '../settings/read-settings.js';
 
 export type MemoryNode = {

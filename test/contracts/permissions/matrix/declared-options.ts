@@ -1,9 +1,9 @@
 import { parseRequest } from '@latchkey/contracts';
 import { getMetadataStorage } from 'class-validator';
-import * as config from '../../../../apps/server/src/config/config.dto.js';
-import * as elections from '../../../../apps/server/src/elections/elections.dto.js';
-import * as leases from '../../../../apps/server/src/leases/leases.dto.js';
-import * as locks from '../../../../apps/server/src/locks/locks.dto.js';
+import * as config from '../../../../apps/server/src/features/config/config.dto.js';
+import * as elections from '../../../../apps/server/src/features/elections/elections.dto.js';
+import * as leases from '../../../../apps/server/src/features/leases/leases.dto.js';
+import * as locks from '../../../../apps/server/src/features/locks/locks.dto.js';
 import * as connection from '../../../../apps/server/src/transport/socket-io/connection.dto.js';
 import type { Call } from './calls.js';
 

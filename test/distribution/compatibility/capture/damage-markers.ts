@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { Client } from 'pg';
 import { logIndex, nodeId, term } from '@latchkey/raft';
 import type { ConfirmedPosition } from '@latchkey/replica';
-import type { WitnessFile } from '../../../../apps/server/src/node/witness-file.js';
+import type { WitnessFile } from '../../../../apps/server/src/copies/witness-file.js';
 import { withStores, type StoreKind, type StorePlace } from '../build-stores.js';
 import { copyStore, type Files, type RunningNode } from './capture-data.js';
 
@@ -35,7 +35,7 @@ export async function captureDamageMarkers(release: string, [node]: readonly Run
 }
 
 async function captureWitness(release: string, stateHome: string): Promise<StoredWitness> {
-  const released = await import(pathToFileURL(join(release, 'apps/server/src/node/witness-file.ts')).href);
+  const released = await import(pathToFileURL(join(release, 'apps/server/src/copies/witness-file.ts')).href);
   const address = {
     clusterId: 'shop',
     nodeId: nodeId('n1'),

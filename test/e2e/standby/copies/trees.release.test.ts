@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { restoreNode } from '../../../../apps/server/src/backup/restore-node.js';
-import { createStores } from '../../../../apps/server/src/node/adapters.js';
+import { createStores } from '../../../../apps/server/src/adapters/adapters.js';
 import { chances } from '../../../support/chances.js';
 import { createManagedDatabase, type ManagedDatabase } from '../../../support/managed-postgres.js';
 import { queryOnce } from '../../../support/postgres.js';

@@ -13,7 +13,7 @@ import { describe, it } from 'vitest';
 import { connect } from '@latchkey/sdk';
 import { EventStreamReader } from '../../../../apps/server/src/test-support/event-stream-reader.js';
 import { leaseOf, queueLength } from '../../../../apps/server/src/test-support/http-call.js';
-import { MAX_BODY_BYTES } from '../../../../apps/server/src/transport/http/request-body.js';
+import { MAX_BODY_BYTES } from '../../../../apps/server/src/connections/uploads/request-body.js';
 import { chances } from '../../../support/chances.js';
 import { Fronts } from './fronts.js';
 import { exchange, sendRaw } from './raw-http.js';

@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import { expect, type TestContext } from 'vitest';
 import type { Contact } from '@latchkey/replica';
 import { createLoggers } from '../../../../apps/server/src/logging/part-logger.js';
-import { buildNode } from '../../../../apps/server/src/node-process.js';
+import { buildNode } from '../../../../apps/server/src/application/node-process.js';
 import { readSettings } from '../../../../apps/server/src/settings/read-settings.js';
 import type { NodeSettings } from '../../../../apps/server/src/settings/settings.js';
 import { Front } from '../../../../apps/server/src/standby/front/front.js';

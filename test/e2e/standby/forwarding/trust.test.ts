@@ -5,7 +5,7 @@ import { createServer } from 'node:tls';
 import { afterAll, describe, it, type TestContext } from 'vitest';
 import type { Contact } from '@latchkey/replica';
 import { connect } from '@latchkey/sdk';
-import { SPARE_CONNECTIONS } from '../../../../apps/server/src/transport/http/limits/connection-limit.js';
+import { SPARE_CONNECTIONS } from '../../../../apps/server/src/connections/limits/connection-limit.js';
 import { EXPIRED, TestAuthority, tlsVariables } from '../../../support/certificates.js';
 import { loopbackServer, TcpProxy } from '../../../support/tcp-proxy.js';
 import { Fronts, OWN_METRICS, type TestFront } from './fronts.js';

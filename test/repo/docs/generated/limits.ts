@@ -3,24 +3,24 @@ import { MAX_VARIABLE_BYTES } from '../../../../apps/cli/src/commands/config/exe
 import { MAX_DELAY_MS } from '../../../../apps/sdk/src/cron/cron-scheduler.js';
 import { DEFAULT_SHUTDOWN_TIMEOUT_MS } from '../../../../apps/sdk/src/shutdown/client-shutdown.js';
 import { MAX_REQUEST_ESTIMATED_BYTES } from '../../../../apps/sdk/src/requests/request-size.js';
-import { MAX_RESET_BYTES as MAX_HTTP_RESET_BYTES } from '../../../../apps/server/src/config/config-watch.controller.js';
-import { LIMITS as JOB_LIMITS, MAX_HEAP_MIB } from '../../../../apps/server/src/config/forked-config-jobs.js';
+import { MAX_RESET_BYTES as MAX_HTTP_RESET_BYTES } from '../../../../apps/server/src/features/config/config-watch.controller.js';
+import { LIMITS as JOB_LIMITS, MAX_HEAP_MIB } from '../../../../apps/server/src/config-jobs/forked-config-jobs.js';
 import {
   MAX_MERGED_CHARACTERS,
   MAX_MERGED_FIELDS,
   MAX_VIEW_BYTES,
   MAX_VIEW_RECORDS,
-} from '../../../../apps/server/src/config/layer-views.js';
-import { MAX_RESET_BYTES } from '../../../../apps/server/src/config/setting-feed.js';
+} from '../../../../apps/server/src/features/config/layer-views.js';
+import { MAX_RESET_BYTES } from '../../../../apps/server/src/features/config/setting-feed.js';
 import { MAX_COMMAND_BYTES } from '../../../../apps/server/src/embedding/custom-replica.js';
 import { MAX_KEYS } from '../../../../apps/server/src/settings/encryption-keys.js';
 import { MAX_TOKEN_CHARACTERS, MIN_TOKEN_CHARACTERS } from '../../../../apps/server/src/settings/environment.js';
 import { MAX_OPTIONS_BYTES } from '../../../../apps/server/src/settings/plugin-settings.js';
-import { MAX_WATCH_ID_CHARACTERS } from '../../../../apps/server/src/transport/field-rules.js';
+import { MAX_WATCH_ID_CHARACTERS } from '../../../../apps/server/src/api/input/field-rules.js';
 import { KEEP_ALIVE_TIMEOUT_MS } from '../../../../apps/server/src/transport/http/http-adapter.js';
-import { MAX_OBJECT_FIELDS, MAX_PARTS } from '../../../../apps/server/src/transport/http/json-outline.js';
-import { MAX_TAGS } from '../../../../apps/server/src/transport/http/preconditions/entity-tags.js';
-import { MAX_BODY_BYTES } from '../../../../apps/server/src/transport/http/request-body.js';
+import { MAX_OBJECT_FIELDS, MAX_PARTS } from '../../../../apps/server/src/json/json-outline.js';
+import { MAX_TAGS } from '../../../../apps/server/src/api/routes/entity-tags.js';
+import { MAX_BODY_BYTES } from '../../../../apps/server/src/connections/uploads/request-body.js';
 import { SERVER_OPTIONS } from '../../../../apps/server/src/transport/socket-io/server-options.js';
 import { MAX_EXPANDED_CHARACTERS, MAX_FILE_DEPTH } from '../../../../libs/config/src/files/limits.js';
 import { MAX_EXPORT_BYTES } from '../../../../libs/config/src/jobs/file-jobs.js';

@@ -1,19 +1,22 @@
 import { MAX_PENDING_REQUESTS } from '../../../../apps/sdk/src/requests/request-limits.js';
 import { MAX_CONCURRENT_BACKUPS } from '../../../../apps/server/src/backup/backups.js';
 import { MAX_STALL_MS as MAX_BACKUP_STALL_MS } from '../../../../apps/server/src/backup/send-backup.js';
-import { HANDSHAKE_TIMEOUT_MS } from '../../../../apps/server/src/tls/client-tls.js';
+import { HANDSHAKE_TIMEOUT_MS } from '../../../../apps/server/src/admission/client-tls.js';
 import {
   BODY_BYTES_PER_SECOND,
   MAX_REQUEST_MS,
   MAX_STALL_MS,
-} from '../../../../apps/server/src/transport/http/limits/incomplete-requests.js';
-import { MAX_SILENCE_MS, MAX_UNREAD_BYTES } from '../../../../apps/server/src/transport/http/unread-answers.js';
+} from '../../../../apps/server/src/connections/uploads/incomplete-requests.js';
+import { MAX_SILENCE_MS, MAX_UNREAD_BYTES } from '../../../../apps/server/src/connections/limits/unread-answers.js';
 import { MAX_REQUEST_PARTS } from '../../../../apps/server/src/transport/sdk-wire/dense-frame.js';
 import { MAX_DEPTH } from '../../../../apps/server/src/transport/sdk-wire/frame-decoder.js';
 import { MAX_POLLED_PACKETS } from '../../../../apps/server/src/transport/socket-io/paced-input.js';
 import { MAX_POLLED_CHUNKS, SERVER_OPTIONS } from '../../../../apps/server/src/transport/socket-io/server-options.js';
-import { MAX_UPLOADING_BYTES, SMALL_UPLOAD_BYTES } from '../../../../apps/server/src/transport/uploads/upload-limit.js';
-import { MAX_WAIT_MS } from '../../../../apps/server/src/transport/uploads/upload-pool.js';
+import {
+  MAX_UPLOADING_BYTES,
+  SMALL_UPLOAD_BYTES,
+} from '../../../../apps/server/src/connections/uploads/upload-limit.js';
+import { MAX_WAIT_MS } from '../../../../apps/server/src/connections/uploads/upload-pool.js';
 import * as contracts from '../../../../libs/contracts/src/limits.js';
 import * as protocol from '../../../../libs/contracts/src/protocol.js';
 import { MAX_UNCOMMITTED_BYTES, REPLICA_LIMITS } from '../../../../libs/node-service/src/cluster/replica-options.js';

@@ -6,7 +6,7 @@ import {
   type StoreRepairs,
 } from '@latchkey/replica';
 import { CURRENT_BEHAVIOUR } from '@latchkey/state-machine';
-import { storeRepairs } from '../../../../apps/server/src/standby/copies/store-repairs.js';
+import { storeRepairs } from '../../../../apps/server/src/copies/store-repairs.js';
 import { LogWriter, NODE_ID } from './log-writer.js';
 import { uuidOf, type SimulatedDatabase } from './simulated-database.js';
 import type { StoryClock } from './story-clock.js';

@@ -1,20 +1,20 @@
 sources:
-  - apps/server/src/standby/copies/append-jump.ts
-  - apps/server/src/standby/copies/first-revision.ts
-  - apps/server/src/standby/copies/renew-store.ts
-  - apps/server/src/standby/copies/store-repairs.ts
+  - apps/server/src/copies/append-jump.ts
+  - apps/server/src/copies/first-revision.ts
+  - apps/server/src/copies/renew-store.ts
+  - apps/server/src/copies/store-repairs.ts
   - libs/state-machine/src/checkpoint/raise-revisions.ts
   - libs/state-machine/src/mvcc/clock-revision.ts
 tests:
-  - apps/server/src/standby/copies/
+  - apps/server/src/copies/
   - libs/state-machine/src/checkpoint/raise-revisions
   - test/simulator/copies/store-repairs
 accepted:
-  apps/server/src/standby/copies/first-revision.ts:
+  apps/server/src/copies/first-revision.ts:
     - equivalent: Only narrows the type. Nothing else is thrown.
       mutants:
         - '!(error instanceof UnusableClock) → false'
-  apps/server/src/standby/copies/renew-store.ts:
+  apps/server/src/copies/renew-store.ts:
     - equivalent: Only narrows the type. Every state has the row of its metadata.
       mutants:
         - meta !== undefined → true

@@ -2,7 +2,7 @@ import { once, type EventEmitter } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import type { NodeSettings } from '../../settings/settings.js';
 import { TCP_KEEPALIVE_DELAY_MS } from '../../transport/http/http-adapter.js';
-import { SPARE_CONNECTIONS } from '../../transport/http/limits/connection-limit.js';
+import { SPARE_CONNECTIONS } from '../../connections/limits/connection-limit.js';
 
 /** The first byte of a tunnel. Neither HTTP nor TLS starts with it. */
 export const TUNNEL_MARK = 0x01;

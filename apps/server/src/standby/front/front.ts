@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import type { Loggers, Readiness } from '@latchkey/node-service';
 import type { Contact } from '@latchkey/replica';
-import { forwarderOf } from '../../auth/forwarded-clients.js';
+import { forwarderOf } from '../../admission/forwarded-clients.js';
 import type { NodeSettings } from '../../settings/settings.js';
 import { ClientPort, keepWhileOpen } from './client-port.js';
 import { canDial } from './dial.js';

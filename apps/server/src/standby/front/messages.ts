@@ -1,6 +1,6 @@
 /** What two processes say in a tunnel, as lines of JSON. Builds of different releases talk to each other, so fields may only be added. */
 import type { Socket } from 'node:net';
-import type { ForwardedClient } from '../../auth/forwarded-clients.js';
+import type { ForwardedClient } from '../../admission/forwarded-clients.js';
 
 const MAX_LINE_CHARACTERS = 16 * 1024;
 

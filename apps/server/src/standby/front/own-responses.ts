@@ -1,7 +1,7 @@
 import { ServerResponse, type IncomingMessage } from 'node:http';
 import cors from 'cors';
 import { errorBody, type ErrorBody } from '@latchkey/contracts';
-import { corsOptionsOf } from '../../origins/origin-policy.js';
+import { corsOptionsOf } from '../../admission/origin-policy.js';
 import type { NodeSettings } from '../../settings/settings.js';
 import { sendError } from '../../transport/http/error.filter.js';
 import { unlinkedStatus } from './unlinked-status.js';

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { PartLogger } from '@latchkey/node-service';
 import type { Contact } from '@latchkey/replica';
 import { eventLoopScheduler } from '@latchkey/scheduler';
-import type { ForwardedClient } from '../../auth/forwarded-clients.js';
+import type { ForwardedClient } from '../../admission/forwarded-clients.js';
 import { dial } from './dial.js';
 import { LINK_BEAT_MS, MAX_ADDRESSES, MAX_MISSED_BEATS, TUNNEL_TIMEOUT_MS } from './limits.js';
 import type { Report } from './messages.js';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { eventLoopScheduler } from '@latchkey/scheduler';
-import { markForwarded } from '../../auth/forwarded-clients.js';
+import { markForwarded } from '../../admission/forwarded-clients.js';
 import { keepWhileOpen } from './client-port.js';
 import { LINK_BEAT_MS, TUNNEL_TIMEOUT_MS } from './limits.js';
 import { receive, send, type Greeting, type Report } from './messages.js';

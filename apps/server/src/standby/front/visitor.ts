@@ -1,9 +1,9 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { verifiedSubject } from '../../auth/request-credentials.js';
-import { unsentOf } from '../../transport/http/limits/stalled-response.js';
-import { MAX_SILENCE_MS } from '../../transport/http/unread-answers.js';
+import { verifiedSubject } from '../../admission/request-credentials.js';
+import { unsentOf } from '../../connections/limits/stalled-response.js';
+import { MAX_SILENCE_MS } from '../../connections/limits/unread-answers.js';
 import { MAX_HOLD_MS, MAX_TUNNEL_IDLE_MS } from './limits.js';
 import type { Target } from './target.js';
 

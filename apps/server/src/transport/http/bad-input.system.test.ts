@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { IncomingMessage } from 'node:http';
 import { MAX_VALUE_BYTES } from '@latchkey/contracts';
-import { isBrowserUnderName, isForeignOrigin } from '../../origins/foreign-origin.js';
+import { isBrowserUnderName, isForeignOrigin } from '../../admission/foreign-origin.js';
 import { callNode, type HttpCall } from '../../test-support/http-call.js';
 import { startMemoryNode, type MemoryNode } from '../../test-support/memory-node.js';
 

@@ -4,7 +4,7 @@ import type { FastifyReply } from 'fastify';
 import { ERROR_TRAITS, errorBody, type ErrorBody } from '@latchkey/contracts';
 import { errorBodyOfReplica, NodeEvents, type Loggers } from '@latchkey/node-service';
 import { LOGGERS } from '../../logging/part-logger.js';
-import { isEventSource, sendReconnect } from './event-stream.js';
+import { isEventSource, sendReconnect } from '../../api/streams/event-stream.js';
 
 export const NO_SUCH_ROUTE: ErrorBody = errorBody('NOT_FOUND', 'no such route; see /docs');
 

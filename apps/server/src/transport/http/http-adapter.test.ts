@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startMemoryNode, type MemoryNode } from '../../test-support/memory-node.js';
-import { MAX_BODY_BYTES } from './request-body.js';
+import { MAX_BODY_BYTES } from '../../connections/uploads/request-body.js';
 
 const BUNDLE = new URL('../../../../../dist/server/bundle/', import.meta.url);
 const VALUE = '{"value":"é"}';

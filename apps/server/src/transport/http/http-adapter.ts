@@ -5,10 +5,10 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { wireError } from '@latchkey/node-service';
 import { NO_SUCH_ROUTE, sendError } from './error.filter.js';
 import { sendJson } from './json-response.js';
-import { requestTimeouts } from './limits/incomplete-requests.js';
-import { WebSocketUpgradesOnly } from './node-internals.js';
+import { requestTimeouts } from '../../connections/uploads/incomplete-requests.js';
+import { WebSocketUpgradesOnly } from '../../connections/sockets/node-internals.js';
 import { decodeEscapes } from './name-routing.js';
-import { readBody } from './request-body.js';
+import { readBody } from '../../connections/uploads/request-body.js';
 
 /** Longer than the 60 s after which common proxies drop an idle connection, so that the proxy closes it first. */
 export const KEEP_ALIVE_TIMEOUT_MS = 65_000;

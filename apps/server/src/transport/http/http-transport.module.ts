@@ -1,11 +1,11 @@
 import { Module } from '@nestjs/common';
 import { APP_FILTER, APP_GUARD } from '@nestjs/core';
-import { AuthGuard } from '../../auth/auth.guard.js';
+import { AuthGuard } from '../../admission/auth.guard.js';
 import { ErrorFilter } from './error.filter.js';
 import { HttpGate } from './http-gate.js';
-import { ConnectionLimitModule } from './limits/connection-limit.module.js';
-import { PreconditionsGuard } from './preconditions/preconditions.guard.js';
-import { RequestsModule } from '../requests.module.js';
+import { ConnectionLimitModule } from '../../connections/limits/connection-limit.module.js';
+import { PreconditionsGuard } from '../../api/routes/preconditions.guard.js';
+import { RequestsModule } from '../../api/requests/requests.module.js';
 import { SameOriginGuard } from './same-origin.guard.js';
 import { UnaskedFieldsGuard } from './unasked-fields.guard.js';
 

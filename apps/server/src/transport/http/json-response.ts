@@ -4,8 +4,8 @@ import type { FastifyReply } from 'fastify';
 import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { collect, isLight, jsonChunks } from '../../json/json-chunks.js';
 import { takeOver } from './error.filter.js';
-import { isRead } from './route-parameters.js';
-import { entityTagOf, isCurrent } from './preconditions/conditional-read.js';
+import { isRead } from '../../api/routes/route-parameters.js';
+import { entityTagOf, isCurrent } from '../../api/routes/conditional-read.js';
 
 const JSON_TYPE = 'application/json; charset=utf-8';
 

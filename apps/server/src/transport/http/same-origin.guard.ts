@@ -1,7 +1,7 @@
 import { Inject, Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
-import { mayBeFromPage, OriginPolicy } from '../../origins/origin-policy.js';
-import { isRead } from './route-parameters.js';
+import { mayBeFromPage, OriginPolicy } from '../../admission/origin-policy.js';
+import { isRead } from '../../api/routes/route-parameters.js';
 
 /**
  * The paths that any page may read, which expose no data. Health checkers often present themselves as browsers, and a

@@ -1,7 +1,7 @@
 import { Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
-import { notAnObject, unknownField } from '../dto.pipe.js';
-import { isRead, parametersOf } from './route-parameters.js';
+import { notAnObject, unknownField } from '../../api/input/dto.pipe.js';
+import { isRead, parametersOf } from '../../api/routes/route-parameters.js';
 
 /**
  * Refuses a write that has fields although its route declares none. If `lease` were ignored, `DELETE /v1/locks/nightly?lease=…` would

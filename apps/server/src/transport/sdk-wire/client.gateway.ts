@@ -18,20 +18,20 @@ import {
   type PartLogger,
 } from '@latchkey/node-service';
 import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
-import { ClientAdmission } from '../../auth/client-admission.js';
-import { NODE_SERVICE } from '../../node/tokens.js';
-import { ConnectionLimit } from '../http/limits/connection-limit.js';
-import { paceSessions } from '../paced-connections.js';
-import { limitMessageUploads } from '../uploads/message-uploads.js';
-import { UploadLimit } from '../uploads/upload-limit.js';
+import { ClientAdmission } from '../../admission/client-admission.js';
+import { NODE_SERVICE } from '../../injection-tokens.js';
+import { ConnectionLimit } from '../../connections/limits/connection-limit.js';
+import { paceSessions } from '../../connections/sockets/paced-connections.js';
+import { limitMessageUploads } from '../../connections/uploads/message-uploads.js';
+import { UploadLimit } from '../../connections/uploads/upload-limit.js';
 import { LOGGERS } from '../../logging/part-logger.js';
 import { SETTINGS, type NodeSettings } from '../../settings/settings.js';
 import * as parser from './client-packet-parser.js';
 import { MAX_PARTS_AT_ONCE, readDenseFrame } from './dense-frame.js';
 import { decodeFrame, DenseFrame, MalformedFrame } from './frame-decoder.js';
 import { refusalOfHandshake } from './handshake.js';
-import { isForeignOrigin } from '../../origins/foreign-origin.js';
-import { Inbox } from './inbox.js';
+import { isForeignOrigin } from '../../admission/foreign-origin.js';
+import { Inbox } from '../../connections/uploads/inbox.js';
 import { SocketLink } from './socket-link.js';
 
 /** The time allowed between the upgrade and the handshake. */

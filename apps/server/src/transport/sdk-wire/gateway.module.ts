@@ -1,5 +1,5 @@
 import { Module } from '@nestjs/common';
-import { ConnectionLimitModule } from '../http/limits/connection-limit.module.js';
+import { ConnectionLimitModule } from '../../connections/limits/connection-limit.module.js';
 import { ClientGateway } from './client.gateway.js';
 
 @Module({ imports: [ConnectionLimitModule], providers: [ClientGateway], exports: [ClientGateway] })

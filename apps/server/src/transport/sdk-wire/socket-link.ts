@@ -2,7 +2,7 @@ import type { Socket } from 'socket.io';
 import type { NodeAnnouncement, ResponseFrame, ResultOf } from '@latchkey/contracts';
 import { DISCONNECT_BYTES, type ClientLink, type SharedMessage } from '@latchkey/node-service';
 import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
-import { bufferedBytesOf, onWritten } from '../engine-io-internals.js';
+import { bufferedBytesOf, onWritten } from '../../connections/sockets/engine-io-internals.js';
 import {
   encodeAnnouncement,
   encodeLargeWatchFrame,

@@ -1,4 +1,4 @@
-import { frameOptions, type FrameOptions } from '../engine-io-internals.js';
+import { frameOptions, type FrameOptions } from '../../connections/sockets/engine-io-internals.js';
 
 /** FIN, and the opcode of a binary message. */
 const WHOLE_BINARY_MESSAGE = 0x82;

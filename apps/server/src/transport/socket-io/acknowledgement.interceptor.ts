@@ -3,8 +3,8 @@ import { concatMap, EMPTY, finalize, from, map, of, type Observable } from 'rxjs
 import type { NodeService } from '@latchkey/node-service';
 import { eventLoopScheduler } from '@latchkey/scheduler';
 import { isLight, JsonText } from '../../json/json-chunks.js';
-import { NODE_SERVICE } from '../../node/tokens.js';
-import { sessionOf } from './socket-session.js';
+import { NODE_SERVICE } from '../../injection-tokens.js';
+import { sessionOf } from './session/socket-session.js';
 
 const written = async (result: object): Promise<JsonText> => eventLoopScheduler.run(JsonText.of(result));
 

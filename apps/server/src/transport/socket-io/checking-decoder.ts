@@ -2,7 +2,7 @@ import { Decoder, PacketType, type Packet } from 'socket.io-parser';
 import { findInexactNumber } from '@latchkey/contracts';
 import { wireError } from '@latchkey/node-service';
 import type { Steps } from '@latchkey/scheduler';
-import { outlineProblem } from '../http/json-outline.js';
+import { outlineProblem } from '../../json/json-outline.js';
 import { encodeValues } from '../../json/encoded-value.js';
 import { parseInSteps } from '../../json/parse-in-steps.js';
 

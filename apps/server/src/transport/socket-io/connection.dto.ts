@@ -1,4 +1,4 @@
-import { IsWatchId } from '../field-rules.js';
+import { IsWatchId } from '../../api/input/field-rules.js';
 
 export class CancelWatchMessage {
   @IsWatchId() watchId!: string;

@@ -7,17 +7,17 @@ import {
 } from '@nestjs/websockets';
 import type { Server } from 'socket.io';
 import { errorBody } from '@latchkey/contracts';
-import { Unthrottled } from '../../auth/auth.guard.js';
-import { paceSessions } from '../paced-connections.js';
-import { limitMessageUploads } from '../uploads/message-uploads.js';
-import { UploadLimit } from '../uploads/upload-limit.js';
+import { Unthrottled } from '../../admission/auth.guard.js';
+import { paceSessions } from '../../connections/sockets/paced-connections.js';
+import { limitMessageUploads } from '../../connections/uploads/message-uploads.js';
+import { UploadLimit } from '../../connections/uploads/upload-limit.js';
 import { CancelWatchMessage } from './connection.dto.js';
 import { JsonGateway, Payload, Session } from './decorators.js';
 import { EngineGate } from './engine-gate.js';
 import { paceInput } from './paced-input.js';
 import { SocketAdmission } from './socket-admission.js';
 import { sendError, SocketErrorFilter } from './socket-error.filter.js';
-import type { ApiSocket, SocketSession } from './socket-session.js';
+import type { ApiSocket, SocketSession } from './session/socket-session.js';
 
 const MAX_SHOWN_CHARACTERS = 64;
 

@@ -2,7 +2,7 @@ import { ServerResponse, type IncomingMessage } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
 import cors from 'cors';
 import type { Server } from 'socket.io';
-import { OriginPolicy } from '../../origins/origin-policy.js';
+import { OriginPolicy } from '../../admission/origin-policy.js';
 import { SETTINGS, type NodeSettings } from '../../settings/settings.js';
 
 /** Accepted beyond the connection limit, so that the handshake can tell clients why they are refused. */

@@ -3,8 +3,8 @@ import type { Socket as TcpSocket } from 'node:net';
 import type { Socket } from 'socket.io';
 import type { ErrorBody } from '@latchkey/contracts';
 import type { ConnectionSlot, Credentials, Principal } from '@latchkey/node-service';
-import type { ClientAdmission } from '../../auth/client-admission.js';
-import { credentialsOf } from '../../auth/request-credentials.js';
+import type { ClientAdmission } from '../../admission/client-admission.js';
+import { credentialsOf } from '../../admission/request-credentials.js';
 
 /**
  * Counts an Engine.IO session against the connection limits. It has a slot of its own, because it moves between TCP connections. Those

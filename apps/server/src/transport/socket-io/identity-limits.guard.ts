@@ -1,8 +1,8 @@
 import { Inject, Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
 import { Reflector } from '@nestjs/core';
 import { WireError } from '@latchkey/node-service';
-import { EXEMPTION } from '../../auth/auth.guard.js';
-import { sessionOf } from './socket-session.js';
+import { EXEMPTION } from '../../admission/auth.guard.js';
+import { sessionOf } from './session/socket-session.js';
 
 /** Counts each event against the request rate and connection limit of its identity, unless it is `@Unthrottled()`. */
 @Injectable()

@@ -1,12 +1,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'socket.io';
 import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
-import { divertInput } from '../engine-io-internals.js';
-import { Inbox } from '../sdk-wire/inbox.js';
-import { MIN_SCANNED_CHARACTERS } from '../http/json-outline.js';
-import { MAX_BODY_BYTES } from '../http/request-body.js';
-import { BodyUpload } from '../uploads/body-upload.js';
-import type { UploadPool } from '../uploads/upload-pool.js';
+import { divertInput } from '../../connections/sockets/engine-io-internals.js';
+import { Inbox } from '../../connections/uploads/inbox.js';
+import { MIN_SCANNED_CHARACTERS } from '../../json/json-outline.js';
+import { MAX_BODY_BYTES } from '../../connections/uploads/request-body.js';
+import { BodyUpload } from '../../connections/uploads/body-upload.js';
+import type { UploadPool } from '../../connections/uploads/upload-pool.js';
 import { LargePacket } from './checking-decoder.js';
 import { queryOf } from './engine-gate.js';
 

@@ -3,8 +3,8 @@ import { request, type ClientRequest } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startMemoryNode, type MemoryNode } from '../../test-support/memory-node.js';
-import { BODY_BYTES_PER_SECOND, MAX_REQUEST_MS } from '../http/limits/incomplete-requests.js';
-import { MAX_BODY_BYTES } from '../http/request-body.js';
+import { BODY_BYTES_PER_SECOND, MAX_REQUEST_MS } from '../../connections/uploads/incomplete-requests.js';
+import { MAX_BODY_BYTES } from '../../connections/uploads/request-body.js';
 import { MAX_POLLED_PACKETS } from './paced-input.js';
 import { MAX_POLLED_CHUNKS } from './server-options.js';
 

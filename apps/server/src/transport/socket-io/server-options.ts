@@ -1,7 +1,7 @@
 import type { GatewayMetadata } from '@nestjs/websockets';
 import type { ServerOptions } from 'socket.io';
-import { BODY_BYTES_PER_SECOND, MAX_REQUEST_MS } from '../http/limits/incomplete-requests.js';
-import { MAX_BODY_BYTES } from '../http/request-body.js';
+import { BODY_BYTES_PER_SECOND, MAX_REQUEST_MS } from '../../connections/uploads/incomplete-requests.js';
+import { MAX_BODY_BYTES } from '../../connections/uploads/request-body.js';
 import { CheckingDecoder } from './checking-decoder.js';
 import { JsonEncoder } from './json-encoder.js';
 

@@ -2,16 +2,16 @@ import { ServerResponse, type IncomingMessage } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
 import type { Server, Socket } from 'socket.io';
 import { WireError, wireError, type ConnectionSlot, type NodeService } from '@latchkey/node-service';
-import { ClientAdmission } from '../../auth/client-admission.js';
-import { NODE_SERVICE } from '../../node/tokens.js';
-import { ApiRequests } from '../api-requests.js';
-import { ConnectionLimit } from '../http/limits/connection-limit.js';
-import { WaitingAcquires } from '../../locks/waiting-acquires.js';
-import { OriginPolicy } from '../../origins/origin-policy.js';
+import { ClientAdmission } from '../../admission/client-admission.js';
+import { NODE_SERVICE } from '../../injection-tokens.js';
+import { ApiRequests } from '../../api/requests/api-requests.js';
+import { ConnectionLimit } from '../../connections/limits/connection-limit.js';
+import { WaitingAcquires } from '../../api/requests/waiting-acquires.js';
+import { OriginPolicy } from '../../admission/origin-policy.js';
 import { queryOf } from './engine-gate.js';
 import { EngineSession } from './engine-session.js';
-import { SendBacklog } from './send-backlog.js';
-import { SocketSession } from './socket-session.js';
+import { SendBacklog } from './session/send-backlog.js';
+import { SocketSession } from './session/socket-session.js';
 
 /** Checks a handshake's origin and credentials, and the limits on connections. */
 @Injectable()

@@ -1,6 +1,0 @@
-import { Module } from '@nestjs/common';
-import { RequestsModule } from '../transport/requests.module.js';
-import { InstancesController } from './instances.controller.js';
-
-@Module({ imports: [RequestsModule], controllers: [InstancesController] })
-export class InstancesModule {}

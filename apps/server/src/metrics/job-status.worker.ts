@@ -1,9 +1,0 @@
-import { parentPort } from 'node:worker_threads';
-import type { Item } from './jobs/messages.js';
-import { createSummarizer } from './jobs/summarizer.js';
-
-const summarize = createSummarizer();
-parentPort?.on(
-  'message',
-  (items: readonly Item[]) => void summarize(items).then((summaries) => parentPort?.postMessage(summaries)),
-);

@@ -1,6 +1,0 @@
-import { Module } from '@nestjs/common';
-import { RequestsModule } from '../transport/requests.module.js';
-import { RolloutsController } from './rollouts.controller.js';
-
-@Module({ imports: [RequestsModule], controllers: [RolloutsController] })
-export class RolloutsModule {}
