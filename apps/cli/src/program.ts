@@ -1,5 +1,5 @@
 import { Command, CommanderError } from 'commander';
-import { suggestLongerOption } from './commands/arguments/longer-option.js';
+import { suggestLongerOption } from './arguments/longer-option.js';
 import { addAuthCommands } from './commands/auth/auth.js';
 import { addBackupCommand } from './commands/cluster/backup.js';
 import { addCertCommands } from './commands/setup/cert.js';
@@ -9,8 +9,8 @@ import { addConfigCommands } from './commands/config/config.js';
 import { addDoctorCommand } from './commands/cluster/doctor.js';
 import { addElectCommand } from './commands/locks/elect.js';
 import { addElectionsCommand } from './commands/locks/elections.js';
-import { separateChildArguments } from './commands/arguments/child-arguments.js';
-import { addGlobalOptions, decodedArguments } from './commands/arguments/global-options.js';
+import { separateChildArguments } from './arguments/child-arguments.js';
+import { addGlobalOptions, decodedArguments } from './client/global-options.js';
 import { addInitCommand } from './commands/setup/init.js';
 import { addInstancesCommand } from './commands/locks/instances.js';
 import { addKvCommands } from './commands/kv/kv.js';

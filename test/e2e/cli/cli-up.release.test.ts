@@ -3,7 +3,7 @@ import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, vi, onTestFinished } from 'vitest';
-import { identityOf } from '../../../apps/cli/src/supervisor/process-identity.js';
+import { identityOf } from '../../../apps/cli/src/processes/process-identity.js';
 import { CLI_ENTRY, run, start } from '../../support/cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { Program } from '../../support/launcher/program.js';

@@ -3,7 +3,7 @@
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hasVariable, listProcesses } from '../../../apps/cli/src/command-runner/process-table.js';
-import { identityOf } from '../../../apps/cli/src/supervisor/process-identity.js';
+import { identityOf } from '../../../apps/cli/src/processes/process-identity.js';
 import { LATCHKEY, startShell, type Shell } from '../../support/shell.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { SHORT_TTL_MS } from '../../support/stalls.js';

@@ -50,19 +50,19 @@ export const FIXES_0_2 = [
   {
     id: 'cli-rounds-numbers',
     breaks: 'another number is stored',
-    file: 'apps/cli/src/commands/arguments/json-value.ts',
+    file: 'apps/cli/src/arguments/json-value.ts',
     find: '!isExactNumber(literal)',
     replace: 'false',
-    tests: ['apps/cli/src/commands/arguments/json-value.test.ts'],
+    tests: ['apps/cli/src/arguments/json-value.test.ts'],
     undoes: { release: '0.2.0', fix: 'refuse numbers that would be rounded' },
   },
   {
     id: 'cli-takes-duplicate-keys',
     breaks: 'one of two values is dropped',
-    file: 'apps/cli/src/commands/arguments/json-value.ts',
+    file: 'apps/cli/src/arguments/json-value.ts',
     find: 'keys.at(-1)?.add(key);',
     replace: '',
-    tests: ['apps/cli/src/commands/arguments/json-value.test.ts'],
+    tests: ['apps/cli/src/arguments/json-value.test.ts'],
     undoes: { release: '0.2.0', fix: 'the CLI also refuses duplicate keys' },
   },
   {

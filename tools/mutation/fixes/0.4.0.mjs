@@ -39,7 +39,7 @@ export const FIXES_0_4 = [
   {
     id: 'check-ignores-failed-apply',
     breaks: 'a deploy goes on with a value that no instance uses',
-    file: 'apps/cli/src/commands/config/await-acceptance.ts',
+    file: 'apps/cli/src/changes/await-acceptance.ts',
     find: 'await acceptedBy(config, written, { timeoutMs, allowStarting: true }, following)',
     replace: '[]',
     tests: ['test/e2e/cli/rollout-commands.test.ts', '--testNamePattern=--if-accepted exits with 11'],
@@ -141,7 +141,7 @@ export const FIXES_0_4 = [
   {
     id: 'unknown-process-taken-for-dead',
     breaks: 'two clusters run on one directory',
-    file: 'apps/cli/src/supervisor/process-identity.ts',
+    file: 'apps/cli/src/processes/process-identity.ts',
     find: "return 'unknown';",
     replace: "return 'ended';",
     tests: ['apps/cli/src/postgres/postmaster.isolated.test.ts', '--testNamePattern=cannot inspect'],

@@ -30,10 +30,10 @@ export const FIXES_2_0_KEYS_AND_CLIENTS = [
   {
     id: 'cli-takes-child-arguments',
     breaks: 'a deploy prints a version and runs nothing',
-    file: 'apps/cli/src/commands/arguments/child-arguments.ts',
+    file: 'apps/cli/src/arguments/child-arguments.ts',
     find: "[...words.slice(0, at), '--', ...words.slice(at)]",
     replace: 'words',
-    tests: ['apps/cli/src/commands/arguments/child-arguments.test.ts', '--testNamePattern=all of its arguments'],
+    tests: ['apps/cli/src/arguments/child-arguments.test.ts', '--testNamePattern=all of its arguments'],
     undoes: { release: '2.0.0', fix: "leave a command's arguments to the command" },
   },
   {

@@ -1,7 +1,7 @@
 import { connect, LatchkeyError, type Latchkey } from '@latchkey/sdk';
 import type { Credentials } from '@latchkey/sdk-core';
 import { messageOf } from '../cli-error.js';
-import type { GlobalOptions } from '../commands/arguments/global-options.js';
+import type { GlobalOptions } from './global-options.js';
 import { processOutput } from '../output/output.js';
 import { blamesStore, readinessOf } from './readiness.js';
 

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { spawnCommand } from './spawn-command.js';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { signalExitCode } from '../client/interrupt.js';
+import { signalExitCode } from '../processes/interrupt.js';
 import { CliError, messageOf, systemErrorCode } from '../cli-error.js';
 import { EXIT_CODE } from '../exit-code.js';
 import { GroupSignalProbe } from './group-signal-probe.js';

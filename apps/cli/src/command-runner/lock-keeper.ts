@@ -3,9 +3,9 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { CliError } from '../cli-error.js';
-import { signalExitCode } from '../client/interrupt.js';
+import { signalExitCode } from '../processes/interrupt.js';
 import { EXIT_CODE } from '../exit-code.js';
-import { signalProcess } from '../supervisor/process-identity.js';
+import { signalProcess } from '../processes/process-identity.js';
 import { runGuarded, type GuardedCommand } from './guarded-command.js';
 import { inheritedStdio } from './inherited-files.js';
 import { onSignals, suspendSelf } from './job-control.js';

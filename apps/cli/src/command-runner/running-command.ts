@@ -1,5 +1,5 @@
 import { execFile, type ChildProcess } from 'node:child_process';
-import { signalProcess } from '../supervisor/process-identity.js';
+import { signalProcess } from '../processes/process-identity.js';
 import { listProcesses, type ProcessEntry } from './process-table.js';
 import { ProcessTree } from './process-tree.js';
 

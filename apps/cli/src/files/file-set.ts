@@ -1,7 +1,7 @@
 import { lstatSync, renameSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { CliError, failure, messageOf, usageError } from '../cli-error.js';
-import { listenForInterrupt } from '../client/interrupt.js';
+import { listenForInterrupt } from '../processes/interrupt.js';
 import { ignoreInGit, makeIgnoredDirectory } from './git-ignore.js';
 import { createFileWhole, syncDirectory, writeBeside } from './whole-file.js';
 

@@ -4,7 +4,7 @@ import { chown, mkdir, mkdtemp, open, readdir, readFile, realpath, rename, rm } 
 import { platform } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { identityOf } from '../supervisor/process-identity.js';
+import { identityOf } from '../processes/process-identity.js';
 import { EmbeddedPostgresError, fileSystemFailure } from './embedded-postgres-error.js';
 import { isReachableBy, type PostgresAccount } from './postgres-account.js';
 import type { PostgresBinaries } from './postgres-binaries.js';

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { awkwardDirectory, scratchDirectory } from '../../../../test/support/scratch.js';
 import { dataDirectory } from '../supervisor/data-directory.js';
 import { acquireInstanceLock } from '../supervisor/instance-lock.js';
-import { identityOf, stopProcess } from '../supervisor/process-identity.js';
+import { identityOf, stopProcess } from '../processes/process-identity.js';
 import { recordOwner, releaseDataDirectory } from './postmaster.js';
 
 const { platform } = process;

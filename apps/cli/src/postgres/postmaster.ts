@@ -1,7 +1,7 @@
 import { readFile, realpath, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describeProcess } from '../supervisor/process-description.js';
-import { identityOf, stateOf, stopProcess, type ProcessIdentity } from '../supervisor/process-identity.js';
+import { describeProcess } from '../processes/process-description.js';
+import { identityOf, stateOf, stopProcess, type ProcessIdentity } from '../processes/process-identity.js';
 import { EmbeddedPostgresError } from './embedded-postgres-error.js';
 import { writeFileWhole } from './postgres-data-directory.js';
 

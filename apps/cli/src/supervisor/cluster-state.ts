@@ -2,7 +2,7 @@ import type { StorageKind } from '../cluster/cluster-description.js';
 import { writeFileWhole } from '../files/whole-file.js';
 import { readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
 import { identityFrom } from './instance-lock.js';
-import type { ProcessIdentity } from './process-identity.js';
+import type { ProcessIdentity } from '../processes/process-identity.js';
 
 /** The content of `<data>/cluster.json`, which tells scripts what is running. Rewritten at every change. */
 export type ClusterState = {

@@ -1,7 +1,7 @@
 import { mkdirSync, rmdirSync, rmSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 import { viewCluster } from './cluster-view.js';
-import { isRunning } from './process-identity.js';
+import { isRunning } from '../processes/process-identity.js';
 import {
   data,
   fakeDatabases,

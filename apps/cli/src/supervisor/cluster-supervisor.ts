@@ -8,7 +8,7 @@ import { removeClusterState, writeClusterState, type NodeState } from './cluster
 import { postgresDirectory, type DataDirectory } from './data-directory.js';
 import type { DatabaseStarter } from './embedded-database.js';
 import type { LogNotice } from './log-notices.js';
-import { identityOf } from './process-identity.js';
+import { identityOf } from '../processes/process-identity.js';
 import type { ServerExit } from './server-process.js';
 import { SupervisedNode, type NodeDeath } from './supervised-node.js';
 import { withEncryptionKey } from './default-encryption-key.js';

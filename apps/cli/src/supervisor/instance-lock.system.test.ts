@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { scratchDirectory } from '../../../../test/support/scratch.js';
 import { dataDirectory, type DataDirectory } from './data-directory.js';
 import { acquireInstanceLock } from './instance-lock.js';
-import { identityOf } from './process-identity.js';
+import { identityOf } from '../processes/process-identity.js';
 
 let data: DataDirectory;
 beforeEach(() => {

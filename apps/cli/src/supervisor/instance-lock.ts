@@ -2,7 +2,7 @@ import { renameSync } from 'node:fs';
 import { failure } from '../cli-error.js';
 import { createFileWhole } from '../files/whole-file.js';
 import { readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
-import { identityOf, stateOf, type ProcessIdentity } from './process-identity.js';
+import { identityOf, stateOf, type ProcessIdentity } from '../processes/process-identity.js';
 
 /** Replacing a stale lock file can lose a race against another `up`, and is then retried. */
 const MAX_ATTEMPTS = 5;

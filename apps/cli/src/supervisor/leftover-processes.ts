@@ -3,7 +3,7 @@ import { releaseDataDirectory } from '../postgres/postmaster.js';
 import { NODE_IDS } from './cluster-plan.js';
 import { recordedNodeProcesses } from './cluster-state.js';
 import { postgresDirectory, type DataDirectory } from './data-directory.js';
-import { isRunning, stopProcess } from './process-identity.js';
+import { isRunning, stopProcess } from '../processes/process-identity.js';
 
 const NODE_GRACE_MS = 5_000;
 

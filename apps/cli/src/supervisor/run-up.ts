@@ -22,7 +22,7 @@ import { assertPortsFree } from './free-ports.js';
 import { acquireInstanceLock } from './instance-lock.js';
 import { stopLeftovers } from './leftover-processes.js';
 import { adminCredentials, ensureCredentials } from './local-security.js';
-import { aborted, listenForStop, type StopSignals } from './stop-signals.js';
+import { aborted, listenForStop, type StopSignals } from '../processes/stop-signals.js';
 import { chooseStorage } from './storage-choice.js';
 import type { UpReport } from './up-report.js';
 

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { failure } from '../cli-error.js';
 import { watchOverOrphan } from '../postgres/orphan-watch.js';
 import { withRuntimeSettings } from './node-runtime.js';
-import { identityOf, signalProcess, type ProcessIdentity } from './process-identity.js';
+import { identityOf, signalProcess, type ProcessIdentity } from '../processes/process-identity.js';
 
 /** Relative to this file in the build: dist/cli/apps/cli/src/supervisor → dist/server/bundle. */
 const SERVER_ENTRY = '../../../../../server/bundle/main.js';

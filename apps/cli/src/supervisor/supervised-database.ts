@@ -3,7 +3,7 @@ import { messageOf } from '../cli-error.js';
 import type { NodeState } from './cluster-state.js';
 import type { DatabaseStarter, RunningDatabase } from './embedded-database.js';
 import type { LogNotice } from './log-notices.js';
-import { identityOf, signalProcess } from './process-identity.js';
+import { identityOf, signalProcess } from '../processes/process-identity.js';
 import { RestartDelay } from './restart-delay.js';
 
 export type SupervisedDatabaseOptions = {

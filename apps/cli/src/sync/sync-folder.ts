@@ -1,17 +1,17 @@
 // The two commands on a folder, apart from their flags.
 import { CliError } from '../cli-error.js';
-import type { PlanFormat } from '../commands/config/show-plan.js';
-import type { Following } from '../commands/rollouts/follow-rollout.js';
-import { counted } from '../commands/rollouts/rollout-text.js';
+import type { PlanFormat } from '../changes/show-plan.js';
+import type { Following } from '../changes/follow-rollout.js';
+import { counted } from '../changes/rollout-text.js';
 import { EXIT_CODE } from '../exit-code.js';
 import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
 import { reportOf } from '../report-error.js';
-import { compareFolder } from './compare-folder.js';
-import { hasDrift, hasUndoneDeletion, planFolder, type FolderPlan } from './folder-plan.js';
-import { runSync, type Run, type Written } from './run-sync.js';
-import { runSteps } from './stepwise/run-steps.js';
-import type { SyncJob } from './sync-job.js';
+import { compareFolder } from './plan/compare-folder.js';
+import { hasDrift, hasUndoneDeletion, planFolder, type FolderPlan } from './plan/folder-plan.js';
+import { runSync, type Run, type Written } from './apply/run-sync.js';
+import { runSteps } from './apply/run-steps.js';
+import type { SyncJob } from './plan/sync-job.js';
 import { folderJson, folderMarkdown, folderText } from './sync-text.js';
 import { abortWarnings, compareInTurn, revertedIn, type Reverted, type Waiting } from './turn.js';
 

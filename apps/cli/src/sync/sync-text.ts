@@ -7,16 +7,16 @@ import {
   type HiddenSetting,
 } from '@latchkey/contracts';
 import type { SettingEdit } from '@latchkey/sdk-core';
-import { changeLines, type Line } from '../commands/config/change-lines.js';
-import { block, heading, serviceLines } from '../commands/config/plan-text.js';
-import { reasonLines } from '../commands/config/reason-lines.js';
-import { counted } from '../commands/rollouts/rollout-text.js';
+import { changeLines, type Line } from '../changes/change-lines.js';
+import { block, heading, serviceLines } from '../changes/plan-text.js';
+import { reasonLines } from '../changes/reason-lines.js';
+import { counted } from '../changes/rollout-text.js';
 import { differingParts, partText, shortJson } from '../effects/value-parts.js';
 import { printable } from '../output/printable.js';
 import { shellWord } from '../output/shell-word.js';
-import { isRefusal, type FolderPlan } from './folder-plan.js';
-import { mustWait, type ComparedFile } from './sync-job.js';
-import { hasFailed } from './verdicts.js';
+import { isRefusal, type FolderPlan } from './plan/folder-plan.js';
+import { mustWait, type ComparedFile } from './plan/sync-job.js';
+import { hasFailed } from './plan/verdicts.js';
 
 const MAX_NAMED_KEYS = 20;
 const MAX_PARTS = 10;

@@ -1,8 +1,8 @@
 // A sync waits for earlier syncs and for running roll-outs, and aborts the roll-outs that its files revert.
 import { instanceText } from '../output/instance-text.js';
 import { printable } from '../output/printable.js';
-import { compareFolder, type Comparison } from './compare-folder.js';
-import { mustWait, type ComparedFile, type SyncJob } from './sync-job.js';
+import { compareFolder, type Comparison } from './plan/compare-folder.js';
+import { mustWait, type ComparedFile, type SyncJob } from './plan/sync-job.js';
 import type { SyncLock } from './sync-lock.js';
 
 const POLL_MS = 250;

@@ -3,7 +3,7 @@ import type { Latchkey } from '@latchkey/sdk';
 import { z } from 'zod';
 import { CliError } from '../../../../apps/cli/src/cli-error.js';
 import { showFolderPlan, syncFolder } from '../../../../apps/cli/src/sync/sync-folder.js';
-import type { SyncJob } from '../../../../apps/cli/src/sync/sync-job.js';
+import type { SyncJob } from '../../../../apps/cli/src/sync/plan/sync-job.js';
 import { SyncLock } from '../../../../apps/cli/src/sync/sync-lock.js';
 import { Random } from '../../../simulator/world/random.js';
 import { recordOutput } from '../../../support/cli.js';

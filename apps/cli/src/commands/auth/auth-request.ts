@@ -2,7 +2,7 @@ import type { AuthInfo } from '@latchkey/contracts';
 import { Option, type Command } from 'commander';
 import { requestJson, type HttpRequest } from '../../client/http-client.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 
 export type ForceFlag = { readonly force: boolean };
 

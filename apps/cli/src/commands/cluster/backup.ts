@@ -8,11 +8,11 @@ import {
 } from '../../backup/backup-from-store.js';
 import { downloadBackup } from '../../backup/download-backup.js';
 import { usageError } from '../../cli-error.js';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import type { Output } from '../../output/output.js';
 import { withProgress } from '../../output/progress.js';
 import { serverEntry } from '../../supervisor/server-process.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { isStdout } from '../../files/path-arguments.js';
 import { printableJson } from '../../output/printable.js';
 

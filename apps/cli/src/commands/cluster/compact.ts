@@ -4,8 +4,8 @@ import { requestJson, type HttpOptions } from '../../client/http-client.js';
 import { withOneCluster } from '../../client/one-cluster.js';
 import { ServiceError } from '../../client/service-error.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { parseRevision } from '../arguments/revision.js';
+import { globalOptions } from '../../client/global-options.js';
+import { parseRevision } from '../../arguments/revision.js';
 
 export function addCompactCommand(program: Command, output: Output): void {
   program

@@ -8,8 +8,8 @@ import { describeStalled, findStalled } from '../../doctor/stalled-instances.js'
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { counted } from '../rollouts/rollout-text.js';
+import { globalOptions } from '../../client/global-options.js';
+import { counted } from '../../changes/rollout-text.js';
 
 export function addDoctorCommand(program: Command, output: Output): void {
   program

@@ -5,7 +5,7 @@ import { requestJson, type HttpRequest } from '../../client/http-client.js';
 import { RequestFailure, ServiceError } from '../../client/service-error.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 
 /** Long enough for a node that was started just before to connect and catch up. */
 const PROMOTE_WAIT_MS = 60_000;

@@ -4,8 +4,8 @@ import { listProblems } from '../../client/list-problems.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { connectionFlags, globalOptions } from '../arguments/global-options.js';
-import { counted } from '../rollouts/rollout-text.js';
+import { connectionFlags, globalOptions } from '../../client/global-options.js';
+import { counted } from '../../changes/rollout-text.js';
 
 const MAX_SHOWN_OF_KIND = 10;
 

@@ -3,7 +3,7 @@ import { checkBackupFile, type CheckedBackup } from '../../backup/backup-file.js
 import { nextStep, restoreNotes } from '../../backup/restore-advice.js';
 import { restoreOneNode, type RestoredNode, type RestoreTarget } from '../../backup/restore-process.js';
 import { failure, usageError } from '../../cli-error.js';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { DURABLE_STORAGE_KINDS, MAX_NODES, type DurableStorageKind } from '../../cluster/cluster-description.js';
 import { ignoreEmbeddedStore } from '../../files/git-ignore.js';
 import type { Output } from '../../output/output.js';
@@ -12,7 +12,7 @@ import { startEmbeddedPostgres } from '../../postgres/embedded-postgres.js';
 import { dataDirectory } from '../../supervisor/data-directory.js';
 import { serverEntry } from '../../supervisor/server-process.js';
 import { checkFile } from './backup.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { DEFAULT_CLIENT_PORT, DEFAULT_NODES, DEFAULT_PEER_PORT, integerBetween } from '../setup/up.js';
 import { isStream } from '../../files/path-arguments.js';
 import { withTemporaryFile } from '../../backup/backup-stream.js';

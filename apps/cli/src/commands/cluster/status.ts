@@ -11,7 +11,7 @@ import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { formatTable } from '../../output/table.js';
-import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
+import { globalOptions, type GlobalOptions } from '../../client/global-options.js';
 import { statusNotes } from './status-notes.js';
 
 const WRITE_TEST_PATIENCE_MS = 2_000;

@@ -2,7 +2,7 @@ import type { TransferResult } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { requestJson } from '../../client/http-client.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 
 export function addTransferLeaderCommand(program: Command, output: Output): void {
   program

@@ -7,7 +7,7 @@ import { requestJson } from '../../client/http-client.js';
 import { RequestFailure, ServiceError } from '../../client/service-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
+import { globalOptions, type GlobalOptions } from '../../client/global-options.js';
 
 const POLL_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 10_000;

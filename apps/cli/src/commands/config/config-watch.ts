@@ -1,13 +1,13 @@
 import { Option, type Command } from 'commander';
 import type { ConfigChange, RevealOptions } from '@latchkey/sdk';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { parseConfigPrefix } from './config-path.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { showValue } from '../arguments/json-value.js';
-import { parseRevision } from '../arguments/revision.js';
+import { globalOptions } from '../../client/global-options.js';
+import { showValue } from '../../arguments/json-value.js';
+import { parseRevision } from '../../arguments/revision.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
 import { revealOption } from './secret-flags.js';
 

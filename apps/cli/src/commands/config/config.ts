@@ -13,13 +13,13 @@ import {
   consistencyOf,
   consistencyOption,
   type ConsistencyFlag,
-} from '../arguments/consistency-flag.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { parseValue, showValue } from '../arguments/json-value.js';
-import { parseRevision } from '../arguments/revision.js';
-import { SAFEGUARDS_HEADING, withChangeFlags } from './change-flags.js';
+} from '../../arguments/consistency-flag.js';
+import { globalOptions } from '../../client/global-options.js';
+import { parseValue, showValue } from '../../arguments/json-value.js';
+import { parseRevision } from '../../arguments/revision.js';
+import { SAFEGUARDS_HEADING, withChangeFlags } from '../../arguments/change-flags.js';
 import { deliver, planOrRollOut } from './deliver.js';
-import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
+import { splitDelivery, type DeliveryFlags } from '../../arguments/delivery-flags.js';
 import { addFileCommands } from './files.js';
 import { groupConfigCommands } from './help-groups.js';
 import { addHistoryCommands } from './history.js';
@@ -27,7 +27,7 @@ import { addSchemaCommands } from './schema.js';
 import { addExecCommand } from './exec.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
 import { addNamespacesCommand } from './namespaces.js';
-import { warningText } from './plan-text.js';
+import { warningText } from '../../changes/plan-text.js';
 import { revealOption, secretValue } from './secret-flags.js';
 import { addConfigStatusCommand } from './status.js';
 import { refuseAlteredNumber } from './typed-value.js';

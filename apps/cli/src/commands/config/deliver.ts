@@ -8,21 +8,21 @@ import {
   type ReviewOptions,
   type RolloutPlan,
 } from '@latchkey/sdk';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import { readEffects } from '../../effects/effects.js';
 import type { Output } from '../../output/output.js';
-import type { GlobalOptions } from '../arguments/global-options.js';
-import { followRollout, type Following } from '../rollouts/follow-rollout.js';
-import { followAdvice, rolloutCommand } from '../rollouts/rollout-text.js';
-import { awaitAcceptance, awaitPromotion } from './await-acceptance.js';
-import type { Delivery } from './delivery-flags.js';
-import { writtenDiff } from './diff-text.js';
-import { writeAfterPlan } from './findings.js';
-import { remarkLines } from './plan-text.js';
-import { showPlan, type PlanFormat } from './show-plan.js';
-import { reportRejection } from './report-rejection.js';
-import { withWarnings, type Written } from './written.js';
+import type { GlobalOptions } from '../../client/global-options.js';
+import { followRollout, type Following } from '../../changes/follow-rollout.js';
+import { followAdvice, rolloutCommand } from '../../changes/rollout-text.js';
+import { awaitAcceptance, awaitPromotion } from '../../changes/await-acceptance.js';
+import type { Delivery } from '../../arguments/delivery-flags.js';
+import { writtenDiff } from '../../changes/diff-text.js';
+import { writeAfterPlan } from '../../changes/findings.js';
+import { remarkLines } from '../../changes/plan-text.js';
+import { showPlan, type PlanFormat } from '../../changes/show-plan.js';
+import { reportRejection } from '../../changes/report-rejection.js';
+import { withWarnings, type Written } from '../../changes/written.js';
 
 /** By the fields of a plan, which its refusals name. */
 const FLAGS = new Map([

@@ -7,10 +7,10 @@ import { withClient } from '../../client/with-client.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
-import { parseRevision } from '../arguments/revision.js';
+import { globalOptions, type GlobalOptions } from '../../client/global-options.js';
+import { parseRevision } from '../../arguments/revision.js';
 import { parseConfigPrefix } from './config-path.js';
-import { diffText } from './diff-text.js';
+import { diffText } from '../../changes/diff-text.js';
 import { revealOption } from './secret-flags.js';
 import { warnIfEmpty } from './unknown-names.js';
 

@@ -4,16 +4,21 @@ import type { ConfigChangeOptions, ConfigFileFormat, ConfigImportOptions, Config
 import { messageOf, usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
-import { withChangeFlags } from './change-flags.js';
+import { globalOptions, type GlobalOptions } from '../../client/global-options.js';
+import { withChangeFlags } from '../../arguments/change-flags.js';
 import { parseConfigPrefix } from './config-path.js';
 import { deliver, planOrRollOut } from './deliver.js';
-import { instanceTimeoutOption, parseStages, splitDelivery, type DeliveryFlags } from './delivery-flags.js';
-import { writtenDiff } from './diff-text.js';
-import { readInput, readJsonInput } from '../arguments/input-file.js';
-import { failureMarkdown } from './plan-text.js';
+import {
+  instanceTimeoutOption,
+  parseStages,
+  splitDelivery,
+  type DeliveryFlags,
+} from '../../arguments/delivery-flags.js';
+import { writtenDiff } from '../../changes/diff-text.js';
+import { readInput, readJsonInput } from '../../arguments/input-file.js';
+import { failureMarkdown } from '../../changes/plan-text.js';
 import { revealOption } from './secret-flags.js';
-import type { PlanFormat } from './show-plan.js';
+import type { PlanFormat } from '../../changes/show-plan.js';
 import { addSync, planOfFolder, withFolderFlags, type FolderFlags } from './sync.js';
 
 type ImportFlags = Omit<ConfigImportOptions, keyof DeliveryFlags> & DeliveryFlags;

@@ -4,7 +4,7 @@ import { requestJson, type HttpOptions } from '../../client/http-client.js';
 import { withOneCluster } from '../../client/one-cluster.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 
 /** The most that a node returns. */
 const PAGE_SIZE = 200;

@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 import { usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { printable } from '../../output/printable.js';
 import { formatTable } from '../../output/table.js';
 import { parseConfigPrefix } from './config-path.js';
-import { readJsonInput } from '../arguments/input-file.js';
+import { readJsonInput } from '../../arguments/input-file.js';
 
 const PREFIX_HELP = 'namespace with an optional key prefix: payments/limits/';
 

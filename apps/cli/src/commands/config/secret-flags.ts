@@ -2,8 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
 import { CliError, usageError } from '../../cli-error.js';
-import { parseValue } from '../arguments/json-value.js';
-import { readInput } from '../arguments/input-file.js';
+import { parseValue } from '../../arguments/json-value.js';
+import { readInput } from '../../arguments/input-file.js';
 
 export const revealOption = (): Option => new Option('--reveal', 'decrypt secrets instead of masking them');
 

@@ -5,7 +5,7 @@ import { requestJson } from '../../client/http-client.js';
 import { newEncryptionKey } from '../../cluster/encryption-keys.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
-import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
+import { globalOptions, type GlobalOptions } from '../../client/global-options.js';
 
 type NodeKeys = ResultOf<'secretKeys'>;
 type KeyStatus = {

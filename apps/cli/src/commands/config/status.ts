@@ -3,8 +3,8 @@ import type { ReaderStatus } from '@latchkey/sdk';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
 import { formatTable, type Column } from '../../output/table.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { reasonLines } from './reason-lines.js';
+import { globalOptions } from '../../client/global-options.js';
+import { reasonLines } from '../../changes/reason-lines.js';
 
 const COLUMNS: readonly Column<ReaderStatus>[] = [
   { heading: 'NAME', cell: ({ name }) => name || '-' },

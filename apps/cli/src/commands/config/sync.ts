@@ -3,15 +3,15 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { checkPlan, MAX_COMMENT_BYTES, MAX_SOURCE_BYTES } from '@latchkey/contracts';
 import type { Latchkey } from '@latchkey/sdk';
 import { messageOf, usageError } from '../../cli-error.js';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
-import { readSettingsFolder, type SettingsFolder } from '../../sync/settings-folder.js';
+import { readSettingsFolder, type SettingsFolder } from '../../sync/plan/settings-folder.js';
 import { showFolderPlan, syncFolder } from '../../sync/sync-folder.js';
-import type { SyncJob } from '../../sync/sync-job.js';
+import type { SyncJob } from '../../sync/plan/sync-job.js';
 import { SyncLock } from '../../sync/sync-lock.js';
-import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
-import { FORCE_HELP, withHistoryFlags } from './change-flags.js';
+import { globalOptions, type GlobalOptions } from '../../client/global-options.js';
+import { FORCE_HELP, withHistoryFlags } from '../../arguments/change-flags.js';
 import {
   INSTANCES_HEADING,
   instanceTimeoutOption,
@@ -19,8 +19,8 @@ import {
   splitDelivery,
   withStageFlags,
   type DeliveryFlags,
-} from './delivery-flags.js';
-import type { PlanFormat } from './show-plan.js';
+} from '../../arguments/delivery-flags.js';
+import type { PlanFormat } from '../../changes/show-plan.js';
 
 export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'instanceTimeout'> & {
   readonly overwrite?: true | readonly string[];

@@ -3,7 +3,7 @@ import { alteredText } from '@latchkey/contracts';
 import { LatchkeyError, type ConfigClient } from '@latchkey/sdk';
 import { CliError } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
-import { numberLiterals } from '../arguments/json-value.js';
+import { numberLiterals } from '../../arguments/json-value.js';
 
 /** Refuses a number that was meant as text. Only the CLI knows how it was spelt. @throws CliError (aborted) */
 export async function refuseAlteredNumber(

@@ -3,13 +3,13 @@ import type { ConfigUndoOptions, RecordedChange } from '@latchkey/sdk';
 import { undoAll } from '@latchkey/sdk-core';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { parseRevision } from '../arguments/revision.js';
-import { withChangeFlags } from './change-flags.js';
+import { globalOptions } from '../../client/global-options.js';
+import { parseRevision } from '../../arguments/revision.js';
+import { withChangeFlags } from '../../arguments/change-flags.js';
 import { parseConfigKey } from './config-path.js';
 import { deliver } from './deliver.js';
-import { splitDelivery, type DeliveryFlags } from './delivery-flags.js';
-import { writtenDiff } from './diff-text.js';
+import { splitDelivery, type DeliveryFlags } from '../../arguments/delivery-flags.js';
+import { writtenDiff } from '../../changes/diff-text.js';
 
 type Flags = Omit<ConfigUndoOptions, keyof DeliveryFlags> & DeliveryFlags & { readonly all?: true };
 

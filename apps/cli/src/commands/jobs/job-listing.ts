@@ -19,7 +19,7 @@ import { EXIT_CODE } from '../../exit-code.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable, printable, type Column } from '../../output/table.js';
-import type { GlobalOptions } from '../arguments/global-options.js';
+import type { GlobalOptions } from '../../client/global-options.js';
 import { grantedPrefixes, readerOf } from './job-sources.js';
 
 const timeOf = (ms: number | null = null): string => (ms === null ? '-' : timeText(ms));

@@ -16,7 +16,7 @@ import { EXIT_CODE } from '../../exit-code.js';
 import { INSTANCE_COLUMN, instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable, printable, type Column } from '../../output/table.js';
-import { globalOptions, type GlobalOptions } from '../arguments/global-options.js';
+import { globalOptions, type GlobalOptions } from '../../client/global-options.js';
 import { authorOf, grantedPrefixes, readerOf } from './job-sources.js';
 
 const GROUP_COLUMNS: readonly Column<GroupStatus>[] = [

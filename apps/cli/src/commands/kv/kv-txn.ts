@@ -4,8 +4,8 @@ import { requestJson } from '../../client/http-client.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { readJsonInput } from '../arguments/input-file.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { readJsonInput } from '../../arguments/input-file.js';
+import { globalOptions } from '../../client/global-options.js';
 
 type JsonRecord = { readonly key: string; readonly value?: string; readonly valueBase64?: string };
 type TxnResponse = {

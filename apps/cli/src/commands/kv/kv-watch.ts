@@ -1,12 +1,12 @@
 import { Option, type Command } from 'commander';
 import type { KvEvent } from '@latchkey/sdk';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
-import { parseRevision } from '../arguments/revision.js';
+import { parseRevision } from '../../arguments/revision.js';
 
 type WatchFlags = { readonly fromRevision?: number; readonly exact: boolean };
 

@@ -11,13 +11,13 @@ import {
   consistencyOf,
   consistencyOption,
   type ConsistencyFlag,
-} from '../arguments/consistency-flag.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { remarkLines } from '../config/plan-text.js';
+} from '../../arguments/consistency-flag.js';
+import { globalOptions } from '../../client/global-options.js';
+import { remarkLines } from '../../changes/plan-text.js';
 import { entryJson, textOrNull } from './kv-entry-json.js';
 import { addKvTxnCommand } from './kv-txn.js';
 import { addKvWatchCommand } from './kv-watch.js';
-import { parseRevision } from '../arguments/revision.js';
+import { parseRevision } from '../../arguments/revision.js';
 
 export function addKvCommands(program: Command, output: Output): void {
   const kv = program

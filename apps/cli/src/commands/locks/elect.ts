@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
 import type { WireHolder } from '@latchkey/contracts';
 import { LockHeldError, type Leadership } from '@latchkey/sdk';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import { CliError, messageOf } from '../../cli-error.js';
 import { parseDurationMs } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
-import { aborted } from '../../supervisor/stop-signals.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { parseValue } from '../arguments/json-value.js';
+import { aborted } from '../../processes/stop-signals.js';
+import { globalOptions } from '../../client/global-options.js';
+import { parseValue } from '../../arguments/json-value.js';
 
 type ElectFlags = { readonly ttl: string; readonly waitTimeout?: string; readonly string: boolean };
 

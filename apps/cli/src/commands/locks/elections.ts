@@ -5,8 +5,8 @@ import { formatDuration } from '../../duration.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { showValue } from '../arguments/json-value.js';
+import { globalOptions } from '../../client/global-options.js';
+import { showValue } from '../../arguments/json-value.js';
 
 type Candidate = {
   readonly lease: string;

@@ -3,7 +3,7 @@ import type { ListedInstance } from '@latchkey/contracts';
 import { listInstances } from '../../client/list-instances.js';
 import type { Output } from '../../output/output.js';
 import { formatTable, type Column } from '../../output/table.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 
 const labelsOf = ({ labels }: ListedInstance): string =>
   Object.entries(labels)

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { ResultOf } from '@latchkey/contracts';
 import { requestJson } from '../../client/http-client.js';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withOneCluster } from '../../client/one-cluster.js';
 import { ServiceError } from '../../client/service-error.js';
 import { messageOf } from '../../cli-error.js';
@@ -10,7 +10,7 @@ import { formatDuration, parseDurationMs } from '../../duration.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 
 /** A lease is renewed when this part of its TTL has passed, as clients everywhere do. */
 const RENEWALS_PER_TTL = 3;

@@ -1,7 +1,7 @@
 // What `lock` and `once` share: their flags, and the running of a command under a lock.
 import type { Command } from 'commander';
 import type { Latchkey, Lock } from '@latchkey/sdk';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import { CliError, messageOf } from '../../cli-error.js';
 import { runGuarded, type GuardedCommand } from '../../command-runner/guarded-command.js';
@@ -10,7 +10,7 @@ import { isKeeper, runInJob, runWithKeeper } from '../../command-runner/lock-kee
 import { parseDurationMs } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { defaultKillAfterMs, lockEnd } from './lock-end.js';
 
 type RunnerFlags = {

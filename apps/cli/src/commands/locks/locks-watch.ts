@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CompactedError, UnavailableError, type Latchkey } from '@latchkey/sdk';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import type { Output } from '../../output/output.js';
 
 const MIN_INTERVAL_MS = 100;

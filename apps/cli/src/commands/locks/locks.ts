@@ -13,8 +13,8 @@ import {
   consistencyOf,
   consistencyOption,
   type ConsistencyFlag,
-} from '../arguments/consistency-flag.js';
-import { globalOptions } from '../arguments/global-options.js';
+} from '../../arguments/consistency-flag.js';
+import { globalOptions } from '../../client/global-options.js';
 import { historyTable } from './lock-history.js';
 import { watchLocks } from './locks-watch.js';
 import { timedText } from './timed-text.js';

@@ -5,7 +5,7 @@ import { parseDurationMs } from '../../duration.js';
 import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { noteHolderLater, rethrowWithHolder } from './lock-holder.js';
 import { addRunnerArguments, runLockedCommand, type LockedWork } from './locked-command.js';
 

@@ -9,7 +9,7 @@ import { EXIT_CODE } from '../../exit-code.js';
 import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { readElection } from './elections.js';
 
 type UnlockFlags = { readonly fencingToken?: number; readonly election?: true };

@@ -2,19 +2,19 @@ import { InvalidArgumentError, type Command } from 'commander';
 import { DEFAULT_ROLLOUT_TIMEOUT_MS } from '@latchkey/contracts';
 import type { ConfigClient, Latchkey, Rollout, RolloutStatus, RolloutSummary } from '@latchkey/sdk';
 import { CliError } from '../../cli-error.js';
-import { listenForInterrupt } from '../../client/interrupt.js';
+import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { formatTable, type Column } from '../../output/table.js';
-import { globalOptions } from '../arguments/global-options.js';
-import { awaitPromotion } from '../config/await-acceptance.js';
-import { lineOf } from '../config/diff-text.js';
-import { warningText } from '../config/plan-text.js';
-import { followRollout } from './follow-rollout.js';
-import { firstOf, headline, phaseText } from './rollout-text.js';
+import { globalOptions } from '../../client/global-options.js';
+import { awaitPromotion } from '../../changes/await-acceptance.js';
+import { lineOf } from '../../changes/diff-text.js';
+import { warningText } from '../../changes/plan-text.js';
+import { followRollout } from '../../changes/follow-rollout.js';
+import { firstOf, headline, phaseText } from '../../changes/rollout-text.js';
 
 type Flags = { readonly watch?: true; readonly comment?: string };
 /** Returns the status to print, or null for none. */

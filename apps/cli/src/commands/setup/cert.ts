@@ -10,7 +10,7 @@ import { usageError } from '../../cli-error.js';
 import { NODE_ID } from '../../cluster/cluster-description.js';
 import { createFiles, replaceFiles, type NewFile } from '../../files/file-set.js';
 import type { Output } from '../../output/output.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { integerBetween } from './up.js';
 
 type IssueFlags = { readonly dir: string; readonly days: number; readonly renew?: true; readonly hosts?: string[] };

@@ -9,7 +9,7 @@ import type { InitOptions, InitResult } from '../../init/init-cluster.js';
 import type { Output } from '../../output/output.js';
 import { shellPath, shellWord } from '../../output/shell-word.js';
 import { daysOption, directoryOption, parseName } from './cert.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 import { DEFAULT_CLIENT_PORT, DEFAULT_PEER_PORT, portOption } from './up.js';
 
 const PORT_HELP = 'nodes that share a host use consecutive ports';

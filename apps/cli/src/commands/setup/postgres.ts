@@ -4,7 +4,7 @@ import { failure, messageOf } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { startEmbeddedPostgres } from '../../postgres/embedded-postgres.js';
-import { aborted, listenForStop, stopWithStdin } from '../../supervisor/stop-signals.js';
+import { aborted, listenForStop, stopWithStdin } from '../../processes/stop-signals.js';
 
 const KEEP_ALIVE_MS = 60_000;
 

@@ -2,9 +2,9 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { Output } from '../../output/output.js';
 import { MAX_NODES, STORAGE_KINDS, type StorageKind } from '../../cluster/cluster-description.js';
 import { startEmbeddedPostgres } from '../../postgres/embedded-postgres.js';
-import { stopWithStdin } from '../../supervisor/stop-signals.js';
+import { stopWithStdin } from '../../processes/stop-signals.js';
 import { serverEntry } from '../../supervisor/server-process.js';
-import { globalOptions } from '../arguments/global-options.js';
+import { globalOptions } from '../../client/global-options.js';
 
 export const DEFAULT_NODES = 3;
 const DEFAULT_DATA = '.latchkey';

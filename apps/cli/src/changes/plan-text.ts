@@ -1,8 +1,8 @@
 import type { ConfigNote, ConfigPlan, ConfigWarning, InstanceVerdict } from '@latchkey/sdk';
-import { effectText, isFallback, type Effects } from '../../effects/effects.js';
-import { instanceText } from '../../output/instance-text.js';
-import { printable } from '../../output/printable.js';
-import { counted, firstOf } from '../rollouts/rollout-text.js';
+import { effectText, isFallback, type Effects } from '../effects/effects.js';
+import { instanceText } from '../output/instance-text.js';
+import { printable } from '../output/printable.js';
+import { counted, firstOf } from './rollout-text.js';
 import { changeLines, type Line } from './change-lines.js';
 import { summaryOf } from './diff-text.js';
 

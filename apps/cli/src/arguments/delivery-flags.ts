@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type { ReviewOptions, RolloutPlan, RolloutStage } from '@latchkey/sdk';
-import { usageError } from '../../cli-error.js';
-import { parseDurationMs } from '../../duration.js';
+import { usageError } from '../cli-error.js';
+import { parseDurationMs } from '../duration.js';
 
 /** How a change reaches the running instances. */
 export type Delivery =

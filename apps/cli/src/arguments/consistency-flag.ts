@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import type { ClientOptions } from '../../client/with-client.js';
+import type { ClientOptions } from '../client/with-client.js';
 
 export type ConsistencyFlag = { readonly serializable: boolean };
 

@@ -1,10 +1,10 @@
 import { Option, type Command } from 'commander';
 import type { Credentials } from '@latchkey/sdk-core';
-import { usageError } from '../../cli-error.js';
-import { refuseDifferentClusters } from '../../client/cluster-check.js';
-import { loadCredentials, type CredentialSources } from '../../client/credentials.js';
-import { parseEndpoints } from '../../client/endpoints.js';
-import { parseDurationMs } from '../../duration.js';
+import { usageError } from '../cli-error.js';
+import { refuseDifferentClusters } from './cluster-check.js';
+import { loadCredentials, type CredentialSources } from './credentials.js';
+import { parseEndpoints } from './endpoints.js';
+import { parseDurationMs } from '../duration.js';
 
 /** Understood by every command, before or after its name. */
 export type GlobalOptions = {

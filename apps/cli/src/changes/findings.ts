@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConfigWarning } from '@latchkey/sdk';
-import { messageOf } from '../../cli-error.js';
+import { messageOf } from '../cli-error.js';
 import type { Written } from './written.js';
 
 /** The write may be a kill switch, so an instance that hangs holds it up no longer than this. */

@@ -1,7 +1,7 @@
 import { MAX_SYNC_FOLDER_BYTES, type HiddenSetting, type LayerOverrides } from '@latchkey/contracts';
 import { LatchkeyError, planFiles, type PlannedFolder } from '@latchkey/sdk-core';
 import type { SettingsFile } from './settings-folder.js';
-import { compareOneByOne } from './stepwise/compare-one-by-one.js';
+import { compareOneByOne } from './compare-one-by-one.js';
 import { comparedFile, errorOfFile, requestOf, type ComparedFile, type SyncJob } from './sync-job.js';
 
 export type Comparison = {

@@ -1,6 +1,6 @@
 import type { ConfigDifference } from '@latchkey/sdk';
-import { differingParts, partText, shortJson } from '../../effects/value-parts.js';
-import { printable } from '../../output/printable.js';
+import { differingParts, partText, shortJson } from '../effects/value-parts.js';
+import { printable } from '../output/printable.js';
 import { lineOf } from './diff-text.js';
 
 /** A comment that has to be shortened keeps its vital lines, such as deletions. A heading names a file or a service. */

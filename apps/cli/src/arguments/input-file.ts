@@ -1,6 +1,6 @@
-import { usageError } from '../../cli-error.js';
-import type { Output } from '../../output/output.js';
-import { openInput, refuseEmptyPath } from '../../files/path-arguments.js';
+import { usageError } from '../cli-error.js';
+import type { Output } from '../output/output.js';
+import { openInput, refuseEmptyPath } from '../files/path-arguments.js';
 
 /** Above what a node takes, so that the node's error names the limit that applies. */
 const MAX_INPUT_BYTES = 2_000_000;

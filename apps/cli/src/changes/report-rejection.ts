@@ -1,8 +1,8 @@
 import { NotAcceptedError, type ConfigClient } from '@latchkey/sdk';
-import { EXIT_CODE } from '../../exit-code.js';
-import type { Output } from '../../output/output.js';
-import { printable } from '../../output/printable.js';
-import { shellWord } from '../../output/shell-word.js';
+import { EXIT_CODE } from '../exit-code.js';
+import type { Output } from '../output/output.js';
+import { printable } from '../output/printable.js';
+import { shellWord } from '../output/shell-word.js';
 import { reasonLines } from './reason-lines.js';
 
 /** The node may have waited 1.5 s for a silent instance, and a plain write takes at most 2 s. */

@@ -1,8 +1,8 @@
 import type { ConfigWarning, RolloutStatus, RolloutSummary } from '@latchkey/sdk';
-import { formatDuration } from '../../duration.js';
-import { instanceText } from '../../output/instance-text.js';
-import { printable } from '../../output/printable.js';
-import { shellWord } from '../../output/shell-word.js';
+import { formatDuration } from '../duration.js';
+import { instanceText } from '../output/instance-text.js';
+import { printable } from '../output/printable.js';
+import { shellWord } from '../output/shell-word.js';
 
 const MAX_NAMED = 3;
 const SECOND_MS = 1_000;

@@ -2,9 +2,9 @@
 // know that a later step would hide the edit.
 import type { Latchkey } from '@latchkey/sdk';
 import { overlap } from '../../effects/effects.js';
-import type { FolderPlan } from '../folder-plan.js';
-import type { Step } from './write-order.js';
-import type { Written } from '../run-sync.js';
+import type { FolderPlan } from '../plan/folder-plan.js';
+import type { Step } from '../plan/write-order.js';
+import type { Written } from './run-sync.js';
 
 /** Looks for writes since the plan that one step would override from a later layer. */
 export class EditsMeanwhile {

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { processOutput } from '../../output/output.js';
-import { createProgram } from '../../program.js';
+import { processOutput } from '../output/output.js';
+import { createProgram } from '../program.js';
 import { separateChildArguments } from './child-arguments.js';
 
 /** The arguments that reach the command's action, or else the error. */

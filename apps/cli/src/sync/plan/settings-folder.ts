@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { isSlipOf } from '@latchkey/config/rules';
 import { MAX_SYNC_FILES } from '@latchkey/contracts';
 import type { ConfigFileFormat } from '@latchkey/sdk';
-import { messageOf, usageError } from '../cli-error.js';
-import { readInput, readJsonInput } from '../commands/arguments/input-file.js';
-import { refuseEmptyPath, statOf } from '../files/path-arguments.js';
-import type { Output } from '../output/output.js';
+import { messageOf, usageError } from '../../cli-error.js';
+import { readInput, readJsonInput } from '../../arguments/input-file.js';
+import { refuseEmptyPath, statOf } from '../../files/path-arguments.js';
+import type { Output } from '../../output/output.js';
 
 const FORMATS: Readonly<Record<string, ConfigFileFormat>> = {
   json: 'json',

@@ -1,5 +1,5 @@
 import type { ConfigDiff, ConfigDifference, ReviewedDiff } from '@latchkey/sdk';
-import { printable, printableJson } from '../../output/printable.js';
+import { printable, printableJson } from '../output/printable.js';
 import type { Written } from './written.js';
 
 const TYPES = ['added', 'changed', 'removed'] as const;

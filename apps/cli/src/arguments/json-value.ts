@@ -1,6 +1,6 @@
 import { isExactNumber } from '@latchkey/contracts';
 import { visit } from 'jsonc-parser';
-import { usageError } from '../../cli-error.js';
+import { usageError } from '../cli-error.js';
 
 const MEANT_AS_JSON = /^\s*[[{"]/;
 const AS_STRING = 'use --string to store it as text';

@@ -1,5 +1,5 @@
-import type { SettingsFile } from '../settings-folder.js';
-import { callSync, type ComparedFile, type SyncJob } from '../sync-job.js';
+import type { SettingsFile } from './settings-folder.js';
+import { callSync, type ComparedFile, type SyncJob } from './sync-job.js';
 
 /** A node runs 16 such requests at once, for all of its clients. */
 const MAX_PARALLEL_FILES = 4;

@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { InstanceVerdict } from '@latchkey/sdk';
 import { commitFiles } from '@latchkey/sdk-core';
-import { CliError } from '../cli-error.js';
-import { acceptedBy } from '../commands/config/await-acceptance.js';
-import type { Following } from '../commands/rollouts/follow-rollout.js';
-import { acceptedText } from '../commands/rollouts/rollout-text.js';
-import { EXIT_CODE } from '../exit-code.js';
-import { instanceText } from '../output/instance-text.js';
-import { printable } from '../output/printable.js';
-import type { Comparison } from './compare-folder.js';
-import { hasConflict, type FolderPlan } from './folder-plan.js';
-import { callSync, requestOf, type ComparedFile, type SyncJob } from './sync-job.js';
+import { CliError } from '../../cli-error.js';
+import { acceptedBy } from '../../changes/await-acceptance.js';
+import type { Following } from '../../changes/follow-rollout.js';
+import { acceptedText } from '../../changes/rollout-text.js';
+import { EXIT_CODE } from '../../exit-code.js';
+import { instanceText } from '../../output/instance-text.js';
+import { printable } from '../../output/printable.js';
+import type { Comparison } from '../plan/compare-folder.js';
+import { hasConflict, type FolderPlan } from '../plan/folder-plan.js';
+import { callSync, requestOf, type ComparedFile, type SyncJob } from '../plan/sync-job.js';
 
 export type Run = { readonly job: SyncJob; readonly following: Following };
 export type Written = { readonly namespace: string; readonly revision: number; readonly keys: readonly string[] };

@@ -2,13 +2,13 @@
 import { keysAbove, type LayerSetting } from '@latchkey/config/rules';
 import type { HiddenSetting, LayerOverrides } from '@latchkey/contracts';
 import { LatchkeyError, type InstanceVerdict, type ReaderStatus } from '@latchkey/sdk';
-import { effectsOf, type Effects } from '../effects/effects.js';
-import { isWithin, readFleet, reads, settingsOf, type Changes, type Fleet } from '../effects/fleet.js';
+import { effectsOf, type Effects } from '../../effects/effects.js';
+import { isWithin, readFleet, reads, settingsOf, type Changes, type Fleet } from '../../effects/fleet.js';
 import type { Comparison } from './compare-folder.js';
 import { misspellingsOf, placesOf, type Misspelling, type Place } from './misspellings.js';
 import { allowedFallbacks } from './settings-folder.js';
-import { checkedSteps, type CheckedStep } from './stepwise/checked-steps.js';
-import { mixedMaps, type MixedMap } from './stepwise/mixed-maps.js';
+import { checkedSteps, type CheckedStep } from './checked-steps.js';
+import { mixedMaps, type MixedMap } from './mixed-maps.js';
 import type { ComparedFile, SyncJob } from './sync-job.js';
 import { variableClashes, type VariableClash } from './variable-clashes.js';
 import { hasFailed, mergedVerdicts } from './verdicts.js';

@@ -1,6 +1,6 @@
 // Commander takes options from anywhere before "--", also from among the arguments of a program that the CLI is to run.
 import type { Command, Option } from 'commander';
-import { usageError } from '../../cli-error.js';
+import { usageError } from '../cli-error.js';
 
 const VERSION_FLAG = '--version';
 

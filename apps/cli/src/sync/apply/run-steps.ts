@@ -3,16 +3,16 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { RequestOf } from '@latchkey/contracts';
 import { CliError } from '../../cli-error.js';
-import { followRollout } from '../../commands/rollouts/follow-rollout.js';
-import { phaseText } from '../../commands/rollouts/rollout-text.js';
+import { followRollout } from '../../changes/follow-rollout.js';
+import { phaseText } from '../../changes/rollout-text.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import { printable } from '../../output/printable.js';
-import { fileOf, keysOf, type CheckedStep } from './checked-steps.js';
+import { fileOf, keysOf, type CheckedStep } from '../plan/checked-steps.js';
 import { EditsMeanwhile } from './edits-meanwhile.js';
-import { hasConflict, isRefusal, type FolderPlan } from '../folder-plan.js';
-import { callSync, type ComparedFile, type SyncJob } from '../sync-job.js';
-import { compareFolder } from '../compare-folder.js';
-import { adopt, appliedCount, areUnchangedApplied, overtaken, type Run, type Written } from '../run-sync.js';
+import { hasConflict, isRefusal, type FolderPlan } from '../plan/folder-plan.js';
+import { callSync, type ComparedFile, type SyncJob } from '../plan/sync-job.js';
+import { compareFolder } from '../plan/compare-folder.js';
+import { adopt, appliedCount, areUnchangedApplied, overtaken, type Run, type Written } from './run-sync.js';
 
 /**
  * Carries out an accepted plan, and adds each stored step to `written`. Returns false after Ctrl-C.

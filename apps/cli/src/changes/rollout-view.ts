@@ -1,6 +1,6 @@
 import type { RolloutStatus } from '@latchkey/sdk';
-import type { Output } from '../../output/output.js';
-import { statusLine, type StatusLine } from '../../output/progress.js';
+import type { Output } from '../output/output.js';
+import { statusLine, type StatusLine } from '../output/progress.js';
 import { passedText, phaseText } from './rollout-text.js';
 
 const REDRAW_MS = 250;

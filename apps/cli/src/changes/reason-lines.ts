@@ -1,7 +1,7 @@
 import type { ReaderStatus } from '@latchkey/sdk';
-import { instanceText } from '../../output/instance-text.js';
-import { printable } from '../../output/printable.js';
-import { firstOf } from '../rollouts/rollout-text.js';
+import { instanceText } from '../output/instance-text.js';
+import { printable } from '../output/printable.js';
+import { firstOf } from './rollout-text.js';
 
 /** Why instances rejected settings, one line for each reason. A table would cut them, and a fleet mostly gives one reason. */
 export function reasonLines(readers: readonly ReaderStatus[]): readonly string[] {

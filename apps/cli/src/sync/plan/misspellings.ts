@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { editDistance } from '@latchkey/config/rules';
 import type { InstanceVerdict } from '@latchkey/sdk';
-import { isFallback, overlap, type Effect } from '../effects/effects.js';
-import { isWithin, reads, type Changes, type Stack } from '../effects/fleet.js';
-import { differingParts } from '../effects/value-parts.js';
+import { isFallback, overlap, type Effect } from '../../effects/effects.js';
+import { isWithin, reads, type Changes, type Stack } from '../../effects/fleet.js';
+import { differingParts } from '../../effects/value-parts.js';
 
 export type Place = { readonly namespace: string; readonly path: string; readonly value: unknown };
 export type Misspelling = {

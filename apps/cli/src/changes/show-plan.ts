@@ -1,5 +1,5 @@
-import { EXIT_CODE } from '../../exit-code.js';
-import type { Output } from '../../output/output.js';
+import { EXIT_CODE } from '../exit-code.js';
+import type { Output } from '../output/output.js';
 import { planMarkdown, planText, type ShownPlan } from './plan-text.js';
 
 export type PlanFormat = { readonly json: boolean; readonly markdown?: boolean; readonly exitCode?: boolean };

@@ -2,8 +2,8 @@
 import { LatchkeyError, type ConfigWrite, type InstanceVerdict, type Latchkey } from '@latchkey/sdk';
 import { hasMask, viewOf, type Changes, type Fleet, type Stack } from '../../effects/fleet.js';
 import { changesOf, WriteOrder, type Step } from './write-order.js';
-import { callSync, planTimeout, type ComparedFile, type SyncJob } from '../sync-job.js';
-import { mergedVerdicts } from '../verdicts.js';
+import { callSync, planTimeout, type ComparedFile, type SyncJob } from './sync-job.js';
+import { mergedVerdicts } from './verdicts.js';
 
 export type CheckedStep = Step & { readonly verdicts: readonly InstanceVerdict[] };
 

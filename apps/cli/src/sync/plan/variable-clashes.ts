@@ -1,5 +1,5 @@
 import { variableName } from '@latchkey/config/rules';
-import type { Changes, Fleet } from '../effects/fleet.js';
+import type { Changes, Fleet } from '../../effects/fleet.js';
 
 /** Different keys of a service's layers, as `namespace/key`, that have one variable name. */
 export type VariableClash = { readonly name: string; readonly paths: readonly string[] };

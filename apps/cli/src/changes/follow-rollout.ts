@@ -1,10 +1,10 @@
 import type { ConfigWarning, Rollout, RolloutStatus } from '@latchkey/sdk';
-import { CliError, messageOf } from '../../cli-error.js';
-import type { Interrupt } from '../../client/interrupt.js';
-import { EXIT_CODE } from '../../exit-code.js';
-import type { Output } from '../../output/output.js';
-import { printable } from '../../output/printable.js';
-import { warningText } from '../config/plan-text.js';
+import { CliError, messageOf } from '../cli-error.js';
+import type { Interrupt } from '../processes/interrupt.js';
+import { EXIT_CODE } from '../exit-code.js';
+import type { Output } from '../output/output.js';
+import { printable } from '../output/printable.js';
+import { warningText } from './plan-text.js';
 import { followAdvice, headline, positionOf, rolloutCommand, titleOf } from './rollout-text.js';
 import { RolloutView } from './rollout-view.js';
 
