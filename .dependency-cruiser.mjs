@@ -2,6 +2,8 @@
  * The import table of docs/internals/architecture.md as rules. Each lib is entered by its index.ts only; nothing goes in circles.
  * The pure libs (raft, state-machine, linearizability, bytes) import no Node built-ins and no packages.
  */
+import { LAYERED_THROUGHOUT, LAYERS, OWN_FILES } from './tools/layers.mjs';
+
 const lib = (name) => `^libs/${name}/`;
 const otherThan = (...allowed) => `^(?!${allowed.join('|')})`;
 const ADAPTER_SET_UP =
@@ -31,43 +33,38 @@ const npm = (...names) => names.map((name) => `node_modules/(@types/)?${name}(/|
 /** Loads the test kit on demand, by a function that the kit's public index does not export. */
 const NEST_TESTING_MODULE = '^apps/sdk/src/nest/testing/';
 
-/** The folders and files of apps/sdk/src, from the top down. Each may import only those of later rows. */
-const SDK_LAYERS = [
-  ['nest', 'openfeature', 'otel', 'index', 'core'],
-  ['connect'],
-  ['connect-options', 'node'],
-  ['latchkey'],
-  ['shutdown'],
-  ['cron', 'partitions', 'once', 'elections'],
-  ['jobs', 'sync'],
-  ['client-internals'],
-  ['client-core'],
-  ['config', 'client-platform', 'client-settings'],
-  ['locks', 'leases'],
-  ['session'],
-  ['kv'],
-  ['connection', 'watch', 'instance', 'diagnostics'],
-  ['requests', 'work', 'credentials', 'fencing', 'client-events'],
-  ['waiting', 'options'],
-  ['ports', 'errors', 'version'],
-];
-const sdk = (parts) => `^apps/sdk/src/(${parts.join('|')})(/|\\.ts$)`;
-const sdkLayers = SDK_LAYERS.map((row, index) => ({
-  name: `sdk-layer-${row[0]}`,
-  comment: 'A part of the SDK imports only from the layers below it.',
-  severity: 'error',
-  from: { path: sdk(row), pathNot: TEST_FILE },
-  to: { path: '^apps/sdk/src/', pathNot: sdk(['$1', ...SDK_LAYERS.slice(index + 1).flat()]) },
-}));
+const partsOf = (folder, row) =>
+  row[0] === OWN_FILES ? `^${folder}/([^/]+)$` : `^${folder}/(${row.join('|')})(/|\\.ts$)`;
+
+const layerRules = Object.entries(LAYERS).flatMap(([folder, rows]) =>
+  rows.map((row, index) => ({
+    name: `layer-of-${folder}/${row[0]}`,
+    comment: 'A part imports only from itself and from the layers below it: see tools/layers.mjs.',
+    severity: 'error',
+    from: { path: partsOf(folder, row), pathNot: TEST_FILE },
+    to: {
+      path: `^${folder}/`,
+      pathNot: [row[0] === OWN_FILES ? row : ['$1'], ...rows.slice(index + 1)].map((parts) => partsOf(folder, parts)),
+    },
+  })),
+);
+
+const filesWithLayer = Object.entries(LAYERS).flatMap(([folder, rows]) =>
+  rows.flat().flatMap((part) => {
+    if (part === OWN_FILES) return partsOf(folder, [part]);
+    if (!LAYERED_THROUGHOUT.some((root) => folder.startsWith(root))) return partsOf(folder, [part]);
+    return `${folder}/${part}` in LAYERS ? [] : `^${folder}/${part}(/[^/]+|\\.ts)$`;
+  }),
+);
 
 export default {
   forbidden: [
-    ...sdkLayers,
+    ...layerRules,
     {
-      name: 'sdk-part-without-layer',
-      comment: 'Add a new folder of the SDK to SDK_LAYERS.',
+      name: 'part-without-layer',
+      comment: 'Add a new folder to tools/layers.mjs.',
       severity: 'error',
-      from: { path: '^apps/sdk/src/', pathNot: [TEST_FILE, sdk(SDK_LAYERS.flat())] },
+      from: { path: Object.keys(LAYERS).map((folder) => `^${folder}/`), pathNot: [TEST_FILE, ...filesWithLayer] },
       to: {},
     },
     {
