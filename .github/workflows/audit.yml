@@ -4,8 +4,6 @@ name: Audit
 on:
   pull_request:
     paths: [package-lock.json, .github/workflows/audit.yml]
-  schedule:
-    - cron: '41 5 * * *'
   workflow_dispatch:
   workflow_call:
 

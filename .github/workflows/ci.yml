@@ -1,13 +1,11 @@
 # Runs the steps of .ci/run as parallel jobs. test/repo/rules/workflows.test.ts keeps the two lists equal.
-# For a tag, once a week and on request, it also runs test:release.
+# For a tag, once a week (schedules.yml) and on request, it also runs test:release.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
-  schedule:
-    - cron: '17 3 * * 1'
   workflow_dispatch:
   workflow_call:
 

@@ -12,6 +12,8 @@ permissions:
 jobs:
   sweep:
     name: ${{ matrix.profile }}
+    # A sweep takes over 5,000 runner minutes, so only a repository that asks for it runs one every night.
+    if: vars.NIGHTLY_SWEEP == 'true' || github.event_name == 'workflow_dispatch'
     strategy:
       fail-fast: false
       matrix:

@@ -35,15 +35,15 @@ describe('the CI workflow', () => {
   });
 
   it('runs test:release in the same way, for a tag and on a schedule', () => {
-    const { on, jobs } = workflow('ci');
+    const { jobs } = workflow('ci');
     const job = jobs['before-release'];
     expect(new Set(job?.strategy?.matrix.include?.map(({ script }) => script))).toEqual(new Set(['test:release']));
     expect(job?.steps).toEqual(jobs['check']?.steps);
     expect(job?.if?.split(' || ')).toEqual(
       expect.arrayContaining(["github.ref_type == 'tag'", "github.event_name == 'schedule'"]),
     );
-    expect(on).toHaveProperty('schedule');
-    expect(Object.values(workflow('release').jobs).map(({ uses }) => uses)).toContain('./.github/workflows/ci.yml');
+    for (const caller of ['release', 'schedules'])
+      expect(Object.values(workflow(caller).jobs).map(({ uses }) => uses)).toContain('./.github/workflows/ci.yml');
   });
 
   it("gives test:release the gate's container, and what the tests on separate hosts need", { tags: ['posix'] }, () => {
@@ -84,7 +84,17 @@ it('the nightly workflow sweeps every profile with faults', () => {
   expect(swept).toEqual(PROFILES.filter((name) => name !== 'calm' && name !== 'benchmark'));
 });
 
-describe.each(['ci', 'nightly', 'release'])('%s.yml', (name) => {
+it('the nightly workflow runs on its schedule only where a variable asks for it', () => {
+  for (const job of Object.values(workflow('nightly').jobs)) expect(job.if).toMatch(/^vars\.NIGHTLY_SWEEP == 'true' /);
+});
+
+describe.each(['audit', 'ci', 'nightly', 'release', 'schedules'])('%s.yml', (name) => {
+  // GitHub disables a workflow with a schedule in a quiet repository.
+  it('has no schedule if a change starts it', () => {
+    const events = Object.keys(workflow(name).on).filter((event) => event !== 'workflow_dispatch');
+    expect(events.includes('schedule') ? events : ['schedule']).toEqual(['schedule']);
+  });
+
   it('can only read, unless a job asks for more', () => {
     expect(workflow(name).permissions).toEqual({ contents: 'read' });
   });
