@@ -10,7 +10,8 @@ WORKDIR /app
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
-RUN node tools/build.mjs server cli
+# COPY keeps the modes of the checkout, and one made under `umask 027` has files that `node` cannot read.
+RUN node tools/build.mjs server cli && chmod -R a+rX dist package.json tools
 
 FROM node:24-bookworm-slim
 ENV NODE_ENV=production

@@ -9,9 +9,11 @@ RUN node tools/pack-sdk.mjs \
  && mkdir -p dist/packages \
  && npm pack ./dist/sdk-package --loglevel warn --pack-destination dist/packages
 WORKDIR /app/examples/nest-orders
+# COPY keeps the modes of the checkout, and one made under `umask 027` has files that `node` cannot read.
 RUN npm install --ignore-scripts --no-audit --no-fund \
  && node_modules/.bin/tsc \
- && npm prune --omit=dev --ignore-scripts --no-audit --no-fund
+ && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
+ && chmod -R a+rX dist node_modules package.json
 
 FROM node:24-bookworm-slim
 ENV NODE_ENV=production LISTEN_HOST=0.0.0.0
