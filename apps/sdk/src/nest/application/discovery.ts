@@ -1,5 +1,5 @@
 import type { DiscoveryService, MetadataScanner } from '@nestjs/core';
-import { hasOtherCaller } from '../leader/other-callers.js';
+import { hasOtherCaller, isCalledOnce } from '../leader/other-callers.js';
 import { logger } from '../logging.js';
 import { labelOf } from '../method-wrapper.js';
 import { isHook, triggersOf, type Trigger } from '../triggers.js';
@@ -55,6 +55,10 @@ export function declarationsOf(instances: ReadonlyMap<object, Wrapper>, scanner:
       const { trigger, key } = method;
       if (isCalledByModule(trigger) && (wrapper.isTransient || !wrapper.isDependencyTreeStatic()))
         throw new Error(`${describeMethod(method)} needs a singleton, not a request-scoped or transient provider`);
+      if (trigger.decorator === 'LeaderOnly' && !trigger.autoStart && isCalledOnce(instance, key))
+        throw new Error(
+          `${describeMethod(method)} might never run, because @Timeout calls it once, when another replica may lead. Remove @Timeout and autoStart to run it after each election, or use runOnce()`,
+        );
       const call = (argument: unknown): unknown => wrapper.instance[key](argument);
       declarations.push({ ...method, instance, moduleName: wrapper.host?.name ?? 'a module', call });
     }

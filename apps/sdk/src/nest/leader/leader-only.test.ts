@@ -1,4 +1,4 @@
-import { Get, Scope, SetMetadata } from '@nestjs/common';
+import { applyDecorators, Get, Scope, SetMetadata } from '@nestjs/common';
 import { SubscribeMessage } from '@nestjs/websockets';
 import { describe, expect, it } from 'vitest';
 import { eventually } from '../../../../../test/support/eventually.js';
@@ -89,6 +89,19 @@ describe('@LeaderOnly', () => {
       await replica.close();
     }
     expect(calls).toEqual(isStarted ? ['above', 'above', 'below', 'below'] : ['above', 'below']);
+  });
+
+  it.each([undefined, false])('refuses @Timeout, which a follower would skip for good (%s)', async (autoStart) => {
+    const Timeout = applyDecorators(SetMetadata('SCHEDULER_TYPE', 2), SetMetadata('SCHEDULE_TIMEOUT_OPTIONS', {}));
+    const Leader = LeaderOnly('warm', autoStart === undefined ? {} : { autoStart });
+    class Above {
+      @Timeout @Leader async warm() {}
+    }
+    class Below {
+      @Leader @Timeout async warm() {}
+    }
+    for (const Cache of [Above, Below])
+      await expect(startReplica({ providers: [Cache] })).rejects.toThrow('warm might never run');
   });
 
   it.each([Scope.REQUEST, Scope.TRANSIENT])('refuses a provider of scope %i', async (scope) => {

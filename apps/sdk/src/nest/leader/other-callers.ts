@@ -8,7 +8,7 @@ const METHOD_MARKS: ReadonlySet<string | undefined> = new Set([
   'graphql:resolver_type',
   'graphql:resolver_name',
   'graphql:resolve_reference',
-  'SCHEDULER_TYPE', // @Cron, @Interval and @Timeout
+  'SCHEDULER_TYPE', // @Cron and @Interval
   'EVENT_LISTENER_METADATA',
   'bull:module_queue_process',
   'bull:module_on_queue_event',
@@ -40,3 +40,7 @@ export function hasOtherCaller(prototype: object, key: string): boolean {
     triggersOf(prototype, key).some(({ decorator }) => decorator !== 'LeaderOnly')
   );
 }
+
+/** Whether it has `@Timeout` of @nestjs/schedule, whose one call comes whether or not the replica leads by then. */
+export const isCalledOnce = (instance: object, key: string): boolean =>
+  Reflect.hasMetadata('SCHEDULE_TIMEOUT_OPTIONS', Reflect.get(Object.getPrototypeOf(instance), key));
