@@ -13,7 +13,10 @@ export function lockHeldError(request: EntryRequest, { code, details }: Refusal,
   const subject = `${request.space === 'locks' ? 'lock' : 'election'} ${names.join(' or ')}`;
   // The wire contract of both codes.
   const holder: Partial<WireQueueEntry> | null = details['holder'] ?? null;
-  const held = `is held by ${describeHolder(holder, own)}`;
+  const held =
+    holder === null || details['waiting'] === true
+      ? 'is not held, but an earlier request is ahead in its queue, such as a lockAll() that waits for another lock'
+      : `is held by ${describeHolder(holder, own)}`;
   const isAfterWait = code === 'LOCK_WAIT_TIMEOUT';
   return new LockHeldError(isAfterWait ? `timed out waiting: ${subject} ${held}` : `${subject} ${held}`, {
     code: isAfterWait ? code : 'LOCK_HELD',
@@ -21,8 +24,7 @@ export function lockHeldError(request: EntryRequest, { code, details }: Refusal,
   });
 }
 
-function describeHolder(holder: Partial<WireQueueEntry> | null, { ownLease, abandoned }: OwnLeases): string {
-  if (holder === null) return 'another caller';
+function describeHolder(holder: Partial<WireQueueEntry>, { ownLease, abandoned }: OwnLeases): string {
   const { owner = null, instance = null, lease, fencingToken, holdId, ttlMs } = holder;
   // Quoted, because another client chose this text and it may end up in a log.
   const where =

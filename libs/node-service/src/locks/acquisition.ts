@@ -51,6 +51,8 @@ const MAY_BE_GRANTED = 'the queue entry may still exist and be granted the lock;
 
 type Traced = { readonly waitedFor: readonly WireBlocker[] };
 type CancelReason = 'CANCELLED' | 'UNAVAILABLE';
+const AWAITED = 'the lock is not held, but an earlier request waits for it together with another lock';
+
 type LeaveReason = 'LOCK_WAIT_TIMEOUT' | CancelReason;
 
 const LEAVE_MESSAGES: Readonly<Record<LeaveReason, string>> = {
@@ -134,6 +136,8 @@ export class Acquisition implements Waiter {
         const holder = this.parts.view.holder(this.entryId.space, this.entryId.name, outcome.holder);
         const other = holder.lease === this.entryId.leaseId ? 'caller' : 'lease';
         const details = { holder, currentRevision: outcome.revision, ...this.blockedBy(outcome.holder) };
+        if (this.isWaiting(outcome.holder.key))
+          return this.fail(errorBody('LOCK_HELD', AWAITED, { ...details, waiting: true }));
         return this.fail(errorBody('LOCK_HELD', `the lock is held by another ${other}`, details));
       }
       case 'acquired':
@@ -258,6 +262,12 @@ export class Acquisition implements Waiter {
       if (front?.holding === true) return { holder: this.parts.view.holder(space, name, front), ...traced };
     }
     return { ...traced };
+  }
+
+  /** The first entry of a free lock's queue can be waiting for another lock of its request. */
+  private isWaiting(key: KeyRecord['key']): boolean {
+    const fronts = this.names.flatMap((name) => [...this.parts.reader.queue(this.entryId.space, name, 1)]);
+    return fronts.some(({ record, holding }) => !holding && record.key === key);
   }
 
   private get names(): readonly string[] {
