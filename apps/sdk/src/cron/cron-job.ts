@@ -116,9 +116,7 @@ export function cronStarter(client: CronHost['client'], core: ClientCore): CronS
       if (job.catchUp || mode === 'wait') draining.abort();
       await (mode === 'end' ? stop() : turns.current?.over);
     };
-    // No program for 0.6 has these options, so no hook relies on such a job going on.
-    const stopsEarly = job.runsAll || job.retry !== undefined;
-    const service = started.add({ name, stopsEarly, stop: drain });
+    const service = started.add({ name, stop: drain });
     void running.then(() => service.end());
     return { name, stop, [Symbol.asyncDispose]: stop };
   };

@@ -20,7 +20,7 @@ export type LatchkeyModuleOptions = ConnectOptions & {
   readonly runJobs?: boolean;
   /**
    * When shutdown stops the jobs and partitions that providers have started through the client, in place of `waitForClientWork`. `keep`: after
-   * the last hook, unless a job has `catchUp: 'all'` or `retry`.
+   * the last hook.
    * `stop`: partitions and jobs with `catchUp` before the first hook, with a wait of up to 2 s. `wait`: all
    * before the first hook, with a wait of up to half of `shutdownTimeoutMs`.
    */

@@ -12,8 +12,6 @@ export type WorkFacts = {
   readonly hold?: object | undefined;
   /** Present if the work goes on until it is stopped. */
   readonly stop?: (mode: StopMode) => Promise<void>;
-  /** Nest calls `stop` before the shutdown hooks even under `keep`. */
-  readonly stopsEarly?: boolean;
   /** It ends by itself once a shutdown begins, so Nest waits for it without `waitForClientWork`. */
   readonly endsAtShutdown?: boolean;
   /** The `RunningWork` that tracks it. */

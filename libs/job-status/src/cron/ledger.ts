@@ -215,10 +215,8 @@ export class Ledger {
       latestPlausible([ms], isClaimed ? (endedAtMs ?? Infinity) : Infinity) > fireTimeMs;
     const unresolved = this.summary.unresolved.filter((each) => isLater(each.fireTimeMs));
     const isMissLater = latestPlausible([missed?.lastFireTimeMs], endedAtMs ?? Infinity) > fireTimeMs;
-    // Nodes of 0.6 do not read `owed`, and their alert should go on too.
-    const stays = (run: JobRun): boolean => run.runsAll === true && run.fireTimeMs !== fireTimeMs;
     this.#set({
-      unresolved: this.summary.unresolved.filter((each) => unresolved.includes(each) || stays(each)),
+      unresolved,
       failureCount: unresolved.length === 0 ? 0 : failureCount,
       missed: isMissLater ? missed : null,
       lastSuccess: isLater(lastSuccess?.fireTimeMs) ? lastSuccess : { fireTimeMs, endedAtMs: endedAtMs ?? fireTimeMs },

@@ -53,18 +53,17 @@ it("with stop, hands over a provider's job and partitions before the provider is
   expect(events).toEqual(['handed over', 'left', 'destroyed']);
 });
 
-it.each([
-  [{ catchUp: true }, 'destroyed'],
-  [{ catchUp: 'all' }, 'handed over'],
-  [{ catchUp: true, retry: { attempts: 2 } }, 'handed over'],
-] as const)('without waitForClientWork, the shutdown of a job with %j begins with: %s', async (options, first) => {
-  const app = await start(() => undefined, undefined, KEEP);
-  await app.get(Latchkey).cron('mail', '2 0 * * *', saveAndWait, { ...options, logger });
-  await pass(60_000);
-  await Promise.all([app.close(), pass(0)]);
-  expect(events[0]).toBe(first);
-  expect(events.indexOf('left')).toBeGreaterThan(events.indexOf('destroyed'));
-});
+it.each([{ catchUp: true }, { catchUp: 'all' }, { catchUp: true, retry: { attempts: 2 } }] as const)(
+  'without waitForClientWork, a job with %j goes on during the hooks',
+  async (options) => {
+    const app = await start(() => undefined, undefined, KEEP);
+    await app.get(Latchkey).cron('mail', '2 0 * * *', saveAndWait, { ...options, logger });
+    await pass(60_000);
+    await Promise.all([app.close(), pass(0)]);
+    expect(events[0]).toBe('destroyed');
+    expect(events.indexOf('left')).toBeGreaterThan(events.indexOf('destroyed'));
+  },
+);
 
 /** The teardown closes the application again. */
 const slowHook = (ms: number) =>
@@ -94,7 +93,7 @@ it.each([
   expect(/has passed.*billing.*feeds.*clientJobsAtShutdown/.test(logged.join())).toBe(isNamed);
 });
 
-it('without waitForClientWork, does not repeat a run that throws during a slow hook, and logs its error as 0.6 does', async () => {
+it('without waitForClientWork, does not repeat a run that throws during a slow hook, and logs its error', async () => {
   const error = vi.spyOn(logger, 'error');
   const pool = new AbortController();
   const work = vi.fn<() => Promise<void>>(() =>

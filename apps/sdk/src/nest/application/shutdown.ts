@@ -93,7 +93,7 @@ export class Shutdown {
     for (const { facts } of core.work.all) {
       if (facts.stop === undefined) continue;
       // Any hook may wait for a provider's run or use its partitions, so stopping them now takes the option.
-      if (mode === 'keep' && !facts.stopsEarly) this.kept.push(facts.name);
+      if (mode === 'keep') this.kept.push(facts.name);
       else
         stopping
           .track(facts.name, facts.stop(mode))
