@@ -4,6 +4,7 @@ export const APPLICATION = {
 import { Latchkey } from '@latchkey/sdk';
 import { currentLock, Locked } from '@latchkey/sdk/nest';
 import { Transactional as ClsTransactional, TransactionHost } from '@nestjs-cls/transactional';
+import type { TransactionalAdapterTypeOrm } from '@nestjs-cls/transactional-adapter-typeorm';
 import { Inject, Injectable } from '@nestjs/common';
 import { DataSource } from 'typeorm';
 import { Transactional } from 'typeorm-transactional';
@@ -28,7 +29,7 @@ export class Orders {
   @Locked('counter') @Transactional() async increment() { await this.add(); }
   @Transactional() @Locked('counter') async reversed() { await this.add(); }
   @Transactional() async callInTransaction() { await this.increment(); }
-  @Locked('counter') async inCls() { await TransactionHost.getInstance<any>().tx.query('UPDATE counter SET total = total + 1'); }
+  @Locked('counter') async inCls() { await TransactionHost.getInstance<TransactionalAdapterTypeOrm>().tx.query('UPDATE counter SET total = total + 1'); }
   @ClsTransactional() async callInClsTransaction() { await this.inCls(); }
 }`,
 

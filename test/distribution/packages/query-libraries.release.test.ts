@@ -196,6 +196,59 @@ await woken;`;
   );
 });
 
+describe("@Locked in its caller's transaction", () => {
+  const setUp = (library: string): string =>
+    blockIn(SECTIONS[LIBRARIES.indexOf(library)] ?? '', /^js$/).split(/^(?:const|async function) setState/m)[0] ?? '';
+  const MIKRO_ORM = `import { EntitySchema, MikroORM } from '@mikro-orm/postgresql';
+const entities = [new EntitySchema({ name: 'orders', properties: { id: { type: 'number', primary: true } } })];
+const orm = await MikroORM.init({ clientUrl: process.env.DATABASE_URL, entities });`;
+  /** Each calls `use` with its transaction, and with a function that gives the rows of a statement in it. */
+  const IN_TRANSACTION: Readonly<Record<string, string>> = {
+    pg: `pool.connect().then(async (tx) => {
+      await tx.query('BEGIN');
+      await use(tx, async (text) => (await tx.query(text)).rows);
+      await tx.query('COMMIT');
+      tx.release();
+    })`,
+    TypeORM: 'db.transaction((tx) => use(tx, (text) => tx.query(text)))',
+    Prisma:
+      'prisma.$transaction((tx) => use(tx, (text) => tx.$queryRawUnsafe(text)), { maxWait: 60_000, timeout: 60_000 })',
+    Drizzle: 'db.transaction((tx) => use(tx, async (text) => (await tx.execute(sql.raw(text))).rows))',
+    Kysely: 'db.transaction().execute((tx) => use(tx, async (text) => (await sql.raw(text).execute(tx)).rows))',
+    Knex: 'db.transaction((tx) => use(tx, async (text) => (await tx.raw(text)).rows))',
+    Sequelize: 'db.transaction((tx) => use(tx, async (text) => (await db.query(text, { transaction: tx }))[0]))',
+    MikroORM: 'orm.em.fork().transactional((tx) => use(tx, (text) => tx.execute(text)))',
+  };
+  const program = (library: string): string => `${library === 'MikroORM' ? MIKRO_ORM : setUp(library)}
+import 'reflect-metadata';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LatchkeyModule, Locked } from '@latchkey/sdk/nest';
+import { createTestCluster } from '@latchkey/sdk/testing';
+import { NestFactory } from '@nestjs/core';
+class Orders { async run(given, work) { return work(); } }
+Reflect.decorate([Locked('orders/42')], Orders.prototype, 'run', Object.getOwnPropertyDescriptor(Orders.prototype, 'run'));
+const imports = [LatchkeyModule.forRoot((await createTestCluster()).connectOptions)];
+const app = await NestFactory.createApplicationContext({ module: class App {}, imports, providers: [Orders] }, { logger: false });
+const inTransaction = (use) => ${IN_TRANSACTION[library]};
+const append = (argument) => inTransaction(async (tx, query) => {
+  await app.get(Orders).run(argument(tx), async () => {
+    const [{ state }] = await query('SELECT state FROM orders');
+    await query(\`UPDATE orders SET state = '\${state}+' RETURNING id\`);
+  });
+  await sleep(20);
+});
+for (const argument of [() => null, (tx) => [tx]]) await Promise.all(Array.from({ length: 8 }, () => append(argument)));`;
+
+  it.each(inEachAge(Object.keys(IN_TRANSACTION).map((library) => [library] as const)))(
+    'loses no update through the %s %s, in a closure or an argument',
+    async (age, library) => {
+      const url = await newDatabase();
+      await run(age, url, program(library));
+      expect(await stateIn(url)).toBe(`new${'+'.repeat(16)}`);
+    },
+  );
+});
+
 it.each<[Age, string]>([
   ['older', 'oldest-pg'],
   ['older', 'pg'],

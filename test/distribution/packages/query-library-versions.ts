@@ -1,9 +1,13 @@
 import { checkoutVersions, type Dependencies } from '../../support/package-install.js';
 
+const NEST = ['@nestjs/common', '@nestjs/core', 'reflect-metadata', 'rxjs'];
+
 /** The two ends of the range that docs/reference/fencing.md states. */
 export const LIBRARY_VERSIONS: Readonly<Record<'older' | 'newest', Dependencies>> = {
   older: {
-    ...checkoutVersions('fast-check'),
+    ...checkoutVersions('fast-check', ...NEST),
+    '@mikro-orm/postgresql': '6.6.17',
+    '@mikro-orm/core': '6.6.17',
     '@prisma/adapter-pg': '6.19.3',
     // For `prisma db push`; see prisma-offline.ts.
     'adapter-pg-7': 'npm:@prisma/adapter-pg@7.10.1',
@@ -20,7 +24,9 @@ export const LIBRARY_VERSIONS: Readonly<Record<'older' | 'newest', Dependencies>
     typeorm: '0.3.20',
   },
   newest: {
-    ...checkoutVersions('fast-check', 'pg'),
+    ...checkoutVersions('fast-check', 'pg', ...NEST),
+    '@mikro-orm/postgresql': '7.2.16',
+    '@mikro-orm/core': '7.2.16',
     '@prisma/adapter-pg': '7.10.1',
     '@prisma/client': '7.10.1',
     prisma: '7.10.1',

@@ -1,104 +1,36 @@
 // @module-tag postgres
 // A `@Locked` method in a transaction that it has not begun.
-import { AsyncLocalStorage } from 'node:async_hooks';
-import { Controller, Post, type CallHandler, type ExecutionContext, type Provider } from '@nestjs/common';
+import { AsyncResource } from 'node:async_hooks';
+import { Controller, Post, type CallHandler, type ExecutionContext } from '@nestjs/common';
 import { APP_INTERCEPTOR } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import type { Pool } from 'pg';
 import { from, lastValueFrom } from 'rxjs';
-import { DataSource, type EntityManager } from 'typeorm';
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { fenceSql, guardFence, Latchkey, type SqlRunner } from '@latchkey/sdk';
+import { DataSource } from 'typeorm';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { fenceSql, Latchkey, type SqlRunner } from '@latchkey/sdk';
 import { currentLock, LatchkeyModule, Locked } from '../../../apps/sdk/src/nest/index.js';
-import { cluster, Gate, startReplica, useReplicas } from '../../../apps/sdk/src/nest/test-support/replicas.js';
-import { queryOnce } from '../../support/postgres.js';
-import { fence, FenceDatabase, insert } from './fence-database.js';
+import { cluster, Gate, startReplica } from '../../../apps/sdk/src/nest/test-support/replicas.js';
+import { fence, insert } from './fence-database.js';
+import {
+  Accounts,
+  ambient,
+  balance,
+  current,
+  database,
+  dataSource,
+  deposit,
+  eightTimes,
+  inPg,
+  inTypeOrm,
+  start,
+  useAccounts,
+} from './locked-accounts.js';
 
-useReplicas();
+useAccounts();
 
-let database: FenceDatabase;
-let pool: Pool;
-let dataSource: DataSource;
-beforeAll(async () => {
-  database = await FenceDatabase.create();
-  await queryOnce(database.url, 'CREATE TABLE account (balance int); INSERT INTO account VALUES (0)');
-});
-beforeEach(async () => {
-  await database.clear();
-  await queryOnce(database.url, 'UPDATE account SET balance = 0');
-  [pool, dataSource] = [database.pool({ max: 8 }), await database.dataSource(8)];
-});
-
-const balance = async () => (await queryOnce(database.url, 'TABLE account'))[0]?.['balance'];
-const eightTimes = (call: () => Promise<unknown>) => Promise.all(Array.from({ length: 8 }, call));
-
-async function deposit(sql: SqlRunner): Promise<void> {
-  const result = Object(await sql.query('TABLE account'));
-  await sql.query('UPDATE account SET balance = $1', [(result.rows ?? result)[0].balance + 1]);
-}
-
-/** The transaction of the present call, where the module cannot see it. */
-const ambient = new AsyncLocalStorage<SqlRunner>();
-const current = (): SqlRunner => Object(ambient.getStore());
-
-type InTransaction = <Result>(work: (sql: SqlRunner) => Promise<Result>) => Promise<Result>;
-/** The pause before the commit lets the next holder read, if it has the lock. */
-async function slowly<Result>(sql: SqlRunner, work: (sql: SqlRunner) => Promise<Result>): Promise<Result> {
-  const result = await ambient.run(sql, work, sql);
-  await sql.query('SELECT pg_sleep(0.02)');
-  return result;
-}
-const inTypeOrm: InTransaction = (work) => dataSource.transaction((manager) => slowly(manager, work));
-const inPg: InTransaction = async (work) => {
-  const client = await pool.connect();
-  try {
-    await client.query('BEGIN');
-    const result = await slowly(client, work);
-    await client.query('COMMIT');
-    return result;
-  } finally {
-    await client.query('ROLLBACK');
-    client.release();
-  }
-};
-
-const Transactional: MethodDecorator = (_target, _key, descriptor: PropertyDescriptor) => {
-  const method = descriptor.value;
-  descriptor.value = function (...args: unknown[]): unknown {
-    return inPg(() => method.apply(this, args));
-  };
-};
-
-class Accounts {
-  @Transactional @Locked('account') below(): Promise<void> {
-    return deposit(current());
-  }
-
-  @Locked('account') async run(_argument: unknown, work: () => Promise<unknown>): Promise<unknown> {
-    return work();
-  }
-
-  @Locked('other') async other(_argument: unknown, work: () => Promise<unknown>): Promise<unknown> {
-    return work();
-  }
-
-  @Locked((names: string[]) => names) async guarded(names: string[], sql: SqlRunner): Promise<void> {
-    await guardFence(sql, fence(currentLock().fencingToken, names[0]));
-    await deposit(sql);
-  }
-
-  @Locked('account', { fence: DataSource }) fenced(_argument?: unknown): Promise<void> {
-    return currentLock<EntityManager>().transaction((manager) => deposit(manager));
-  }
-}
-
-async function start(...providers: Provider[]) {
-  const app = await startReplica({
-    providers: [Accounts, { provide: DataSource, useValue: dataSource }, ...providers],
-  });
-  const holders = async () => (await app.get(Latchkey).lock('account').inspect()).holders.length;
-  return { app, accounts: app.get(Accounts), holders };
-}
+/** What Knex passes to its callback. */
+const opaque = () => ({ isTransaction: true, transaction: String });
+const PROXY = new Proxy(opaque(), {});
 
 describe('all of eight deposits count', () => {
   it.each(
@@ -110,6 +42,12 @@ describe('all of eight deposits count', () => {
       'with a pg client in an object': (accounts) => inPg((db) => accounts.run({ db }, () => deposit(db))),
       'with a pg client deep in an object': (accounts) =>
         inPg((db) => accounts.run({ request: { context: { db } } }, () => deposit(db))),
+      'with a pg client in an array': (accounts) => inPg((db) => accounts.run([{ db }], () => deposit(db))),
+      'with a pg client that only its statements show': (accounts) =>
+        inPg((sql) => accounts.run(null, () => deposit(sql))),
+      'with the transaction of a library on pg': (accounts) =>
+        inPg((sql) => accounts.run(opaque(), () => deposit(sql))),
+      'with one proxy for all transactions': (accounts) => inPg((sql) => accounts.run(PROXY, () => deposit(sql))),
       'with guardFence': (accounts) => inTypeOrm((sql) => accounts.guarded(['account'], sql)),
       'with a fence by its token': (accounts) => accounts.fenced(),
       'with a fence, although the callers have emptied the pool': (accounts) =>
@@ -182,6 +120,15 @@ describe.each(Object.entries({ TypeORM: inTypeOrm, pg: inPg }))('a transaction o
     expect([await lost, await balance()]).toEqual([expect.any(Error), 1]);
   });
 
+  it("frees the fence's row at maxHoldMs, although the caller hangs after the method", async () => {
+    const { accounts } = await start();
+    const hung = new Gate();
+    const lost = inTransaction((sql) => accounts.limited(sql).then(hung.pass)).catch((error: unknown) => error);
+    await hung.reachedBy(1);
+    await inTransaction((sql) => accounts.guarded(['orders/42'], sql)).finally(hung.open);
+    expect([await lost, await balance()]).toEqual([expect.any(Error), 1]);
+  });
+
   it('keeps no lock whose fence it has checked', async () => {
     const { accounts } = await start();
     await inTransaction(async (sql) => {
@@ -189,6 +136,38 @@ describe.each(Object.entries({ TypeORM: inTypeOrm, pg: inPg }))('a transaction o
       await accounts.guarded(['b', 'c'], sql);
     });
     expect(await balance()).toBe(2);
+  });
+});
+
+describe('a second call in one transaction', () => {
+  it('shares the lock if both get the transaction of a library on pg', async () => {
+    const { accounts } = await start();
+    await eightTimes(() =>
+      inPg((sql) => {
+        const given = opaque();
+        return Promise.all([1, 2].map(() => accounts.run(given, () => deposit(sql))));
+      }),
+    );
+    expect(await balance()).toBe(16);
+  });
+
+  it('shares the lock of a pg client in a closure if it is reentrant', async () => {
+    const { accounts } = await start();
+    await eightTimes(() => inPg((sql) => Promise.all([1, 2].map(() => accounts.reentrant(() => deposit(sql))))));
+    expect(await balance()).toBe(16);
+  });
+
+  it.each([
+    [inPg, 'pass { reentrant: true }'],
+    [inTypeOrm, 'take the lock once'],
+  ])('otherwise fails, and names the step (%#)', async (inTransaction, step) => {
+    const { accounts } = await start();
+    const twice = inTransaction(async (sql) => {
+      await accounts.run(null, () => deposit(sql));
+      await accounts.brief(() => deposit(sql));
+    });
+    await expect(twice).rejects.toThrow(step);
+    expect(await balance()).toBe(0);
   });
 });
 
@@ -231,9 +210,15 @@ it('fails in a transaction whose end it cannot see, unless the method checks a f
   }
   const { accounts } = await start(TransactionHost);
   const refusal = { message: expect.stringContaining('must roll back'), hasRun: true };
-  await expect(inPg((sql) => accounts.run(null, () => deposit(sql)))).rejects.toMatchObject(refusal);
-  const checked = (sql: SqlRunner) => sql.query(fenceSql(fence(currentLock().fencingToken))).then(() => deposit(sql));
-  await eightTimes(() => inPg((sql) => accounts.run(null, () => checked(sql))));
+  // The module sees no statement of another driver.
+  const unseen = (work: () => Promise<unknown>) => inPg(() => accounts.run(null, work));
+  await expect(unseen(async () => undefined)).rejects.toMatchObject(refusal);
+  await eightTimes(() =>
+    inPg((sql) => {
+      const send = AsyncResource.bind((text: string) => sql.query(text).then(() => deposit(sql)));
+      return accounts.run(null, () => send(fenceSql(fence(currentLock().fencingToken))));
+    }),
+  );
   expect(await balance()).toBe(8);
 });
 

@@ -73,6 +73,30 @@ export const FIXES_2_0_FENCES = [
     },
   },
   {
+    id: 'locked-misses-pg-statements',
+    breaks: 'the lock ends before the commit of a transaction in a closure',
+    file: 'apps/sdk/src/nest/locks/pg-hooks.ts',
+    find: 'notePgStatement(this, statement);',
+    replace: '',
+    tests: ['test/e2e/fencing/locked-commit.test.ts', '--testNamePattern=only its statements show'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'keeps its lock until the commit',
+    },
+  },
+  {
+    id: 'holder-gets-no-connection',
+    breaks: 'a holder waits for the connections of its own waiters',
+    file: 'apps/sdk/src/nest/locks/crowded-pools.ts',
+    find: 'options.max = max + 1;',
+    replace: '',
+    tests: ['test/e2e/fencing/locked-pool.test.ts', '--testNamePattern=TypeORM leave the holder'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'cannot empty a pool',
+    },
+  },
+  {
     id: 'pg-commits-without-lock',
     breaks: 'the COMMIT of a pg client resolves after its lock was lost',
     file: 'apps/sdk/src/nest/locks/commit-guard.ts',

@@ -3,6 +3,8 @@ import type { Lock } from '../../locks/lock.js';
 import { listenForAbort, stopListening } from '../../waiting/shared-signal.js';
 import { Turns } from '../../waiting/turns.js';
 
+export const MAX_TIMER_MS: number = 2 ** 31 - 1;
+
 /** A lock whose method has ended. */
 export type KeptLock = {
   readonly names: readonly string[];
@@ -20,8 +22,10 @@ export class Enclosure {
   readonly turns: Turns = new Turns();
   readonly kept: KeptLock[] = [];
   #onEnded = (): void => undefined;
-  readonly #ended = new Promise<void>((resolve) => (this.#onEnded = resolve));
+  readonly ended: Promise<void> = new Promise<void>((resolve) => (this.#onEnded = resolve));
   isOpen = true;
+  readonly #limits: NodeJS.Timeout[] = [];
+  #overdue: Error | undefined;
 
   /** @param onLoss called when a lock ends before the enclosure does */
   constructor(
@@ -33,11 +37,21 @@ export class Enclosure {
   keep(kept: KeptLock): Promise<void> {
     this.kept.push(kept);
     if (this.isOpen) listenForAbort(kept.ended, this.onLoss);
-    return this.#ended;
+    return this.ended;
+  }
+
+  /** Treats it like the loss of a lock if it is still open after that time. */
+  limit(ms: number, error: () => Error): void {
+    const expire = (): void => {
+      this.#overdue ??= error();
+      this.onLoss();
+    };
+    if (this.isOpen && ms <= MAX_TIMER_MS) this.#limits.push(setTimeout(expire, ms).unref());
   }
 
   /** @throws if one of its locks was lost */
   assertHeld(): void {
+    if (this.#overdue !== undefined) throw this.#overdue;
     for (const { lock } of this.kept) if (lock.remainingMs === 0) lock.assertHeld();
   }
 
@@ -45,6 +59,7 @@ export class Enclosure {
   async end(): Promise<readonly unknown[]> {
     if (this.isOpen) this.cleanUp();
     this.isOpen = false;
+    for (const timer of this.#limits) clearTimeout(timer);
     for (const { ended } of this.kept) stopListening(ended, this.onLoss);
     this.#onEnded();
     const outcomes = await Promise.allSettled(this.kept.map(({ finished }) => finished()));

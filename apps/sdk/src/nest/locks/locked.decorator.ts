@@ -6,16 +6,19 @@ import type { SqlRunner } from '../../fencing/sql-runner.js';
 import type { Latchkey } from '../../latchkey.js';
 import { enclosingFrames } from '../../locks/call-chain.js';
 import { checkMaxHold } from '../../locks/hold-limit.js';
-import type { FencedContext, LockHandle } from '../../locks/lock-handle.js';
+import type { AcquireOptions, FencedContext, LockHandle } from '../../locks/lock-handle.js';
 import { shuttingDown } from '../../locks/lock-waits.js';
 import { CHECKED_LATER, FLAG, optional, optionCheck, type Rules } from '../../options/option-checks.js';
+import { childController } from '../../waiting/races.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
+import { waitWith } from './crowded-pools.js';
 import { isHoldingLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
 import { compileName } from './name-template.js';
 import { outerEnclosure, outlastDecorators } from './outer-calls.js';
 import { runOutlasting, type Outlast } from './outlast.js';
+import { hookPg } from './pg-hooks.js';
 import { CallTransactions } from './transactions.js';
 
 type Names = string | readonly string[];
@@ -88,7 +91,11 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
     const namesOf = namer(name, label);
     declareLocks(target, name);
     const { owner = label } = given;
+    let wasCalled = false;
     const around: Around = async ({ runtime, args, proceed }) => {
+      // The start has not seen a module that is loaded lazily.
+      if (!wasCalled) hookPg();
+      wasCalled = true;
       const acquire = {
         owner,
         waitMs,
@@ -110,13 +117,16 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
         });
       };
       const names = namesOf(args);
+      const list = [names].flat();
       const transactions = new CallTransactions(runtime.transactionSources, args);
       const database = fenceOf(runtime, options, label);
       // A second connection would wait for the caller's rows, or for a pool that the waiting callers have emptied.
       const fence = database && (transactions.runnerOf(database) ?? database);
       const run = (outlast: Outlast, isShared: boolean): Promise<unknown> => {
         const handle = handleOf(runtime.client, names, isShared ? { ...options, reentrant: true } : options, fence);
-        const running = handle.run((held) => outlast(held.lock, () => work(held)), acquire);
+        const running = runOrMakeRoom(handle, { names: list, transactions }, acquire, (held) =>
+          outlast(held.lock, () => work(held)),
+        );
         return runtime.work.track(label, running).catch((error: unknown) => {
           throw hasRun ? error : namingLock(error, runtime, handle);
         });
@@ -124,7 +134,17 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
       // Holders that overlap anyway protect no write.
       const result = await (options.mode === 'read' || (options.permits ?? 1) > 1
         ? run((_lock, method) => method(), false)
-        : runOutlasting({ label, names: [names].flat(), waitMs, transactions, outer: outerEnclosure(wrapper) }, run));
+        : runOutlasting(
+            {
+              label,
+              names: list,
+              waitMs,
+              isReentrant: options.reentrant === true,
+              transactions,
+              outer: outerEnclosure(wrapper),
+            },
+            run,
+          ));
       if (!hasRun)
         throw new Error(`${label} did not run, because Latchkey is a mock; import LatchkeyTestingModule instead`);
       if (isUnreadStream(result)) runtime.warnOnce(`${label} ${WARNINGS.stream}`);
@@ -134,9 +154,25 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
       if (isReplaced(instance, target, key))
         runtime.warnOnce(`${labelOf(instance, key)} overrides ${label} ${WARNINGS.override}`);
       fenceOf(runtime, options, label);
+      hookPg();
     });
     outlastDecorators(wrapper, target, key);
   };
+}
+
+/** `handle.run`, except that a caller which waits with a connection gives up if its pool needs that. */
+function runOrMakeRoom(
+  handle: Pick<LockHandle, 'run'>,
+  { names, transactions: { connections } }: { names: readonly string[]; transactions: CallTransactions },
+  options: AcquireOptions,
+  work: (held: FencedContext) => Promise<unknown>,
+): Promise<unknown> {
+  if (connections.size === 0) return handle.run(work, options);
+  const stop = options.signal === undefined ? new AbortController() : childController(options.signal);
+  const endWait = waitWith(connections, names, (reason) => stop.abort(reason));
+  return handle
+    .run((held) => (endWait(true), work(held)), { ...options, signal: stop.signal })
+    .finally(() => (endWait(false), stop.abort(null)));
 }
 
 /**

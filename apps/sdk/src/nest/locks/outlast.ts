@@ -1,26 +1,27 @@
 // Keeps the lock of a `@Locked` call until its caller's transaction has ended. Otherwise the next holder would read old data.
-import { InvalidArgumentError } from '../../errors/latchkey-error.js';
+import { InvalidArgumentError, LockHeldError, LockNotHeldError } from '../../errors/latchkey-error.js';
 import { CHECKED_HOLDS } from '../../fencing/fence-check.js';
 import { enclosingFrames, withFrames, type Frame } from '../../locks/call-chain.js';
 import { namesOf } from '../../locks/entry-request.js';
 import { afterRun } from '../../locks/interrupted-run.js';
 import type { Lock } from '../../locks/lock.js';
-import { TIMED_OUT, withTimeout } from '../../waiting/races.js';
-import type { Enclosure } from './enclosure.js';
+import { TIMED_OUT, untilAborted, withTimeout } from '../../waiting/races.js';
+import { MAX_TIMER_MS, type Enclosure } from './enclosure.js';
 import type { CallTransactions } from './transactions.js';
 
 /** How many of a transaction's other locks a call reports, so that the cluster can detect a deadlock. */
 const MAX_REPORTED_LOCKS = 16;
-/** The longest delay of a timer. */
-const MAX_TURN_WAIT_MS = 2 ** 31 - 1;
 
 /** The calls whose methods have ended. */
 const keptFrames = new WeakSet<Frame>();
+/** The names of the locks that are kept for a transaction which only the method's statements have shown. */
+const keptUnshared = new Set<readonly string[]>();
 
 type Call = {
   readonly label: string;
   readonly names: readonly string[];
   readonly waitMs: number;
+  readonly isReentrant: boolean;
   readonly transactions: CallTransactions;
   /** The decorators and interceptors around the method. */
   readonly outer: Enclosure | undefined;
@@ -42,14 +43,17 @@ export async function runOutlasting(
   const isNested = enclosingFrames().some(
     (frame) => frame.entry !== null && !keptFrames.has(frame) && overlaps(namesOf(frame.entry.parts)),
   );
-  const shared = isNested ? [] : [...transactions.visible, ...(outer ? [outer] : [])];
+  // An unrelated task can inherit a context, and would read old data under a shared lock.
+  const { inherited } = transactions;
+  const sure = [...transactions.visible, ...(outer ? [outer] : [])];
+  const shared = isNested ? [] : [...new Set([...sure, ...(call.isReentrant ? inherited : [])])];
   const turns = Promise.all(shared.map((enclosure) => enclosure.turns.take(names)));
   // Without its turn, the call waits for the lock like any other, and gets the usual error.
-  const hasTurn =
-    shared.length === 0 || (await withTimeout(turns, Math.min(call.waitMs, MAX_TURN_WAIT_MS))) !== TIMED_OUT;
+  const hasTurn = shared.length === 0 || (await withTimeout(turns, Math.min(call.waitMs, MAX_TIMER_MS))) !== TIMED_OUT;
   const kept = hasTurn ? shared.flatMap((enclosure) => enclosure.kept) : [];
   const same = kept.filter((each) => overlaps(each.names));
-  const frames = [...new Set([...kept.slice(-MAX_REPORTED_LOCKS), ...same])].map(({ frame }) => frame);
+  const reported = [...inherited.flatMap((each) => (shared.includes(each) ? [] : each.kept)), ...kept];
+  const frames = [...new Set([...reported.slice(-MAX_REPORTED_LOCKS), ...same])].map(({ frame }) => frame);
   return new Promise((resolve, reject) => {
     const outlast: Outlast = async (lock, method) => {
       const frame = enclosingFrames().at(-1);
@@ -58,10 +62,11 @@ export async function runOutlasting(
       const entry = frame?.entry;
       if (!frame || !entry || lock.remainingMs === 0 || lock.signal.aborted) return outcome;
       const hasCheckedFence = CHECKED_HOLDS.has(entry);
-      const open = [...(await transactions.unprotected(hasCheckedFence))];
+      const { unprotected: open, fenced, isBlind } = await transactions.stillOpen(hasCheckedFence);
+      // The fence's row stands in for the lock, so it has the same limit.
+      for (const enclosure of fenced) enclosure.limit(entry.limitMs, () => overdue(call.label));
       if (status === 'fulfilled' && outer?.isOpen) open.push(outer);
-      if (status === 'fulfilled' && transactions.hasOpaque && !hasCheckedFence && !isNested)
-        throw afterRun(cannotOutlast(call.label));
+      if (status === 'fulfilled' && isBlind && !hasCheckedFence && !isNested) throw afterRun(cannotOutlast(call.label));
       if (open.length === 0) return outcome;
       const ends = open.map((enclosure) =>
         enclosure.keep({
@@ -74,14 +79,29 @@ export async function runOutlasting(
         }),
       );
       keptFrames.add(frame);
+      if (!open.some((each) => shared.includes(each) && each !== outer)) keptUnshared.add(names);
       resolve(outcome);
+      await untilAborted(Promise.all(ends), entry.ended);
+      keptUnshared.delete(names);
       await Promise.all(ends);
       return outcome;
     };
-    const running = withFrames(frames, async () => run(outlast, same.length > 0));
-    running.then(resolve, reject);
+    const running = withFrames(frames, () => transactions.around(async () => run(outlast, same.length > 0)));
+    running.then(resolve, (error: unknown) => reject([...keptUnshared].some(overlaps) ? withAdvice(error) : error));
   }).finally(() => void turns.then((ends) => ends.forEach((end) => end())));
 }
+
+const withAdvice = (error: unknown): unknown =>
+  error instanceof LockHeldError
+    ? Object.assign(error, {
+        message: `${error.message}. An earlier call keeps the lock until its caller's commit. If this call is in the same transaction, take the lock once, around that transaction`,
+      })
+    : error;
+
+const overdue = (label: string): LockNotHeldError =>
+  new LockNotHeldError(`the transaction in which ${label} has checked a fence was ended at its maxHoldMs`, {
+    details: { reason: 'maxHoldMs' },
+  });
 
 const cannotOutlast = (label: string): InvalidArgumentError =>
   new InvalidArgumentError(

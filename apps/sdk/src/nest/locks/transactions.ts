@@ -5,9 +5,13 @@ import { hasTransaction, isPgClient } from '../../fencing/connections.js';
 import { originalOf } from '../../fencing/lent-client.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
 import { failTransaction } from '../../fencing/transaction-state.js';
-import { isPlainObject } from '../../options/option-checks.js';
+import { enclosingFrames } from '../../locks/call-chain.js';
+import { hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
+import { poolOf, type PgPool } from './crowded-pools.js';
 import { Enclosure } from './enclosure.js';
+import { outerClients } from './outer-calls.js';
+import { inheritedClient, transactionOf, type PgTransaction } from './pg-transactions.js';
 
 type DataSource = { readonly subscribers: object[]; readonly manager?: unknown };
 /** TypeORM 1 renamed `connection` to `dataSource`. */
@@ -24,9 +28,6 @@ export type TransactionSource = { readonly manager?: unknown; readonly tx?: unkn
 
 /** TypeORM has no event for a transaction whose connection is lost or released. */
 const RUNNER_POLL_MS = 250;
-/** The search for a transaction in an argument. Below its own fields it enters only plain objects, because a request leads to the whole application. */
-const MAX_DEPTH = 4;
-const MAX_SEARCHED_OBJECTS = 64;
 
 /** Checks only the prototype, because a provider may be a proxy that works only during a request. */
 export function isTransactionSource(provider: object): provider is TransactionSource {
@@ -35,27 +36,57 @@ export function isTransactionSource(provider: object): provider is TransactionSo
 }
 
 const enclosures = new WeakMap<object, Enclosure>();
+/** The enclosures of opaque transactions whose end is known. */
+const followed = new WeakSet<Enclosure>();
 const calls = new AsyncLocalStorage<readonly CallTransactions[]>();
+
+type StillOpen = {
+  readonly unprotected: Enclosure[];
+  /** The next holder's check of the fence waits for their commit. */
+  readonly fenced: readonly Enclosure[];
+  /** Whether the caller has a transaction whose end cannot be seen. */
+  readonly isBlind: boolean;
+};
 
 /** The transactions of one call: those that its arguments or its async context show, and those that its statements use. */
 export class CallTransactions {
   readonly #runners = new Set<QueryRunner>();
   readonly #clients = new Set<SqlRunner>();
-  /** The runners on which the call has checked a fence. The next holder's check waits for their commit. */
-  readonly #fenced = new Set<QueryRunner>();
-  #isRunning = false;
-  /** Whether the caller has a transaction of a library that does not tell of its end. */
-  hasOpaque = false;
+  /** The caller's transactions of libraries that do not tell of their end. */
+  readonly #opaque = new Set<object>();
+  readonly #used = new Set<PgTransaction>();
+  /** Where the call has checked a fence. */
+  readonly #fenced = new Set<QueryRunner | PgTransaction>();
+  state: 'waiting' | 'running' | 'ended' = 'waiting';
 
   constructor(sources: readonly TransactionSource[], args: readonly unknown[]) {
     for (const source of sources) ignoringErrors(() => this.#addSource(source));
-    for (const argument of args) this.#search(argument);
+    for (const argument of args) search(argument, (value) => this.#add(value));
   }
 
   /** Those that have begun before the call. */
   get visible(): readonly Enclosure[] {
-    const clients = [...this.#clients].filter((client) => Object(client).getTransactionStatus?.() !== 'I');
-    return [...[...this.#runners].filter(isActive).map(enclosureOfRunner), ...clients.map(enclosureOfClient)];
+    return [
+      ...[...this.#runners].filter(isActive).map(enclosureOfRunner),
+      ...[...this.#clients].filter(mayBeOpen).map(enclosureOfClient),
+      ...[...this.#opaque].map(enclosureOfOpaque),
+    ];
+  }
+
+  /** That of a `pg` client which has sent BEGIN in the caller's async context. */
+  get inherited(): readonly Enclosure[] {
+    const client = inheritedClient();
+    return client === undefined ? [] : [enclosureOfClient(client)];
+  }
+
+  /** The connection that the caller has of each `pg` pool. */
+  get connections(): ReadonlyMap<PgPool, object> {
+    const connections = new Map<PgPool, object>();
+    const note = (pool: PgPool | undefined, connection: object): unknown => pool && connections.set(pool, connection);
+    for (const client of [...outerClients(), inheritedClient(), ...[...this.#clients].filter(mayBeOpen)])
+      if (client !== undefined) note(poolOf(client), client);
+    for (const runner of this.#runners) if (isActive(runner)) note(poolOf(dataSourceOf(runner)), runner);
+    return connections;
   }
 
   /** The caller's transaction on this database. */
@@ -63,58 +94,78 @@ export class CallTransactions {
     return [...this.#runners].find((runner) => isActive(runner) && dataSourceOf(runner) === database);
   }
 
-  async during<Result>(method: () => Promise<Result>): Promise<Result> {
-    this.#isRunning = true;
+  /** Encloses the wait for the lock, the record of its fence, and the method. */
+  async around<Result>(call: () => Promise<Result>): Promise<Result> {
     try {
-      return await calls.run([...(calls.getStore() ?? []).filter((call) => call.#isRunning), this], method);
+      return await calls.run([...(calls.getStore() ?? []).filter(({ state }) => state === 'running'), this], call);
     } finally {
-      this.#isRunning = false;
+      this.state = 'ended';
     }
   }
 
-  /** Those that are open after the method, and that no fence protects. */
-  async unprotected(hasCheckedFence: boolean): Promise<readonly Enclosure[]> {
-    const open: Enclosure[] = [];
-    if (!hasCheckedFence)
-      for (const client of this.#clients)
-        if (await hasTransaction(client).catch(() => false)) open.push(enclosureOfClient(client));
-    const runners = [...this.#runners].filter((runner) => isActive(runner) && !this.#fenced.has(runner));
-    return [...open, ...runners.map(enclosureOfRunner)];
+  async during<Result>(method: () => Promise<Result>): Promise<Result> {
+    this.state = 'running';
+    try {
+      return await method();
+    } finally {
+      this.state = 'ended';
+    }
   }
 
-  noteStatement({ queryRunner, query }: Event, isInnermost: boolean): void {
-    if (!this.#isRunning) return;
-    this.#runners.add(queryRunner);
-    if (isInnermost && query?.includes('INSERT INTO latchkey_fence')) this.#fenced.add(queryRunner);
+  /** Those that are open after the method. */
+  async stillOpen(hasCheckedFence: boolean): Promise<StillOpen> {
+    const isFenced = new Map<Enclosure, boolean>();
+    for (const client of this.#clients)
+      if (await hasTransaction(client).catch(() => false)) isFenced.set(enclosureOfClient(client), hasCheckedFence);
+    for (const used of this.#used)
+      if (used.isOpen) isFenced.set(enclosureOfClient(used.client), this.#fenced.has(used));
+    // A library that runs on `pg` ends its transaction there.
+    const ends = [...isFenced.keys()].map(({ ended }) => ended);
+    const opaque = [...this.#opaque].map(enclosureOfOpaque);
+    const isSeen = ends.length > 0;
+    for (const enclosure of isSeen ? opaque.filter((each) => !followed.has(each)) : []) {
+      followed.add(enclosure);
+      void Promise.all(ends).then(() => enclosure.end());
+    }
+    const hasUnfenced = ends.length === 0 ? !hasCheckedFence : [...isFenced.values()].includes(false);
+    const shared = hasUnfenced ? opaque.filter((each) => followed.has(each)) : [];
+    for (const runner of this.#runners)
+      if (isActive(runner)) isFenced.set(enclosureOfRunner(runner), this.#fenced.has(runner));
+    const all = [...isFenced.keys()];
+    return {
+      unprotected: [...all.filter((each) => !isFenced.get(each)), ...shared],
+      fenced: all.filter((each) => isFenced.get(each)),
+      isBlind: opaque.some((each) => !followed.has(each)),
+    };
   }
 
-  #search(argument: unknown): void {
-    ignoringErrors(() => this.#add(argument));
-    const depths = new Map([[argument, 0]]);
-    // A Map's iterator also visits what is added meanwhile, so the nearest objects come first.
-    for (const [parent, depth] of depths)
-      ignoringErrors(() => {
-        for (const field of fieldsOf(parent))
-          ignoringErrors(() => {
-            if (this.#add(field) || Object(field) !== field || depths.has(field)) return;
-            const mayEnter = depth === 0 || (depth + 1 < MAX_DEPTH && isPlainObject(field));
-            if (mayEnter && depths.size < MAX_SEARCHED_OBJECTS) depths.set(field, depth + 1);
-          });
-      });
+  /** @param fences whether the statement checks this call's fence */
+  noteRunner(runner: QueryRunner, fences: boolean): void {
+    this.#runners.add(runner);
+    if (fences) this.#fenced.add(runner);
+  }
+
+  notePgClient(client: SqlRunner, fences: boolean): void {
+    const transaction = transactionOf(client);
+    if (transaction === undefined) return;
+    // A long method may run any number of them.
+    for (const used of this.#used) if (used.hasEnded) [this.#used, this.#fenced].forEach((set) => set.delete(used));
+    this.#used.add(transaction);
+    if (fences) this.#fenced.add(transaction);
   }
 
   #addSource(source: TransactionSource): void {
     if (source.isTransactionActive === undefined) {
       subscribeTo(Object(source));
       this.#add(source.manager);
-    } else if (source.isTransactionActive() && !this.#add(source.tx)) this.hasOpaque = true;
+    } else if (source.isTransactionActive() && !this.#add(source.tx)) this.#opaque.add(identityOf(Object(source.tx)));
   }
 
   /** Returns whether the value is a connection of TypeORM or `pg`. */
   #add(value: unknown): boolean {
     if (Object(value) !== value) return false;
     const candidate = Object(value);
-    this.hasOpaque ||= isOpaqueTransaction(candidate);
+    if (isOpaqueTransaction(candidate)) this.#opaque.add(identityOf(candidate));
     if (!hasMethod(candidate, 'query')) return false;
     // A repository, a manager or a runner.
     const runner = ('target' in candidate ? candidate.manager : candidate)?.queryRunner ?? candidate;
@@ -128,49 +179,31 @@ export class CallTransactions {
   }
 }
 
-/** An object that only resembles a connection must neither fail the call nor hide the transaction of another. */
-function ignoringErrors(look: () => unknown): void {
-  try {
-    look();
-  } catch {
-    // It is no connection.
-  }
-}
-
-/** The fields of an options object, a request or a context. Getters are not read, because those of an entity may run queries. */
-function fieldsOf(argument: unknown): readonly unknown[] {
-  if (typeof argument !== 'object' || argument === null || Symbol.iterator in argument) return [];
-  return Reflect.ownKeys(argument).map((key) => Object.getOwnPropertyDescriptor(argument, key)?.value);
-}
-
-/** A request's JSON can have any field, but no method. */
-const hasMethod = (value: object, name: string): boolean =>
-  name in value && typeof Reflect.get(value, name) === 'function';
-
-/** An open transaction of Knex or Kysely, Sequelize, Drizzle or Prisma. */
-function isOpaqueTransaction(value: Record<string, unknown>): boolean {
-  const has = (name: string): boolean => hasMethod(value, name);
-  if (has('transaction')) {
-    if ('isTransaction' in value) return value['isTransaction'] === true && Object(value).isCompleted?.() !== true;
-    return 'nestedIndex' in value && has('rollback');
-  }
-  if (has('afterCommit')) return 'sequelize' in value && value['finished'] === undefined;
-  return has('$executeRaw') && !has('$connect');
-}
-
 const dataSourceOf = (runner: QueryRunner): DataSource => runner.dataSource ?? runner.connection;
 const isActive = (runner: QueryRunner): boolean => runner.isTransactionActive && !runner.isReleased;
+const mayBeOpen = (client: SqlRunner): boolean => Object(client).getTransactionStatus?.() !== 'I';
 
 /** The events of a savepoint are the same, but leave the transaction active. */
 async function afterTransaction({ queryRunner }: Event): Promise<void> {
   if (!queryRunner.isTransactionActive) await enclosures.get(queryRunner)?.end();
 }
 
+function noteStatement(text: string, note: (call: CallTransactions, fences: boolean) => void): void {
+  const enclosing = calls.getStore() ?? [];
+  for (const call of enclosing)
+    if (call.state === 'running') note(call, call === enclosing.at(-1) && text.includes('INSERT INTO latchkey_fence'));
+}
+
+export const notePgStatement = (client: SqlRunner, text: string): void =>
+  noteStatement(text, (call, fences) => call.notePgClient(client, fences));
+
+/** Whether the caller holds a lock, for which others may be waiting. */
+export const isInLockedCall = (): boolean =>
+  enclosingFrames().some(({ entry }) => entry !== null) || calls.getStore()?.at(-1)?.state === 'waiting';
+
 const SUBSCRIBER = {
-  beforeQuery(event: Event): void {
-    const enclosing = calls.getStore() ?? [];
-    for (const call of enclosing) call.noteStatement(event, call === enclosing.at(-1));
-  },
+  beforeQuery: ({ queryRunner, query = '' }: Event): void =>
+    noteStatement(query, (call, fences) => call.noteRunner(queryRunner, fences)),
   beforeTransactionCommit: ({ queryRunner }: Event): void => enclosures.get(queryRunner)?.assertHeld(),
   afterTransactionCommit: afterTransaction,
   afterTransactionRollback: afterTransaction,
@@ -219,3 +252,9 @@ const enclosureOfClient = (client: SqlRunner): Enclosure =>
       messages.off('readyForQuery', onReady).off('end', end);
     };
   });
+
+function enclosureOfOpaque(transaction: object): Enclosure {
+  const enclosure = enclosures.get(transaction) ?? new Enclosure(() => enclosures.delete(transaction));
+  enclosures.set(transaction, enclosure);
+  return enclosure;
+}

@@ -1,0 +1,43 @@
+// Follows the transactions of `pg` clients. A pool's client serves another caller next, so the client alone identifies none.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { EventEmitter } from 'node:events';
+import type { SqlRunner } from '../../fencing/sql-runner.js';
+
+/** The statements of one client until it is next idle. */
+export type PgTransaction = {
+  readonly client: SqlRunner;
+  /** False for a statement that commits by itself, and after the end. */
+  isOpen: boolean;
+  hasEnded: boolean;
+};
+
+const current = new WeakMap<SqlRunner, PgTransaction>();
+const begun = new AsyncLocalStorage<PgTransaction | undefined>();
+
+/** The transaction of the statement that the client is about to send. Undefined for the native driver, which has no events. */
+export function transactionOf(client: SqlRunner): PgTransaction | undefined {
+  const known = current.get(client);
+  const { connection } = Object(client);
+  if (known !== undefined || !(connection instanceof EventEmitter)) return known;
+  const transaction = { client, hasEnded: false, isOpen: ['T', 'E'].includes(Object(client).getTransactionStatus?.()) };
+  const end = (): void => {
+    Object.assign(transaction, { isOpen: false, hasEnded: true });
+    current.delete(client);
+    connection.off('readyForQuery', onReady).off('end', end);
+  };
+  const onReady = ({ status }: { readonly status: string }): void =>
+    status === 'I' ? end() : void (transaction.isOpen = true);
+  // Ahead of the client's own listener, which calls back the code that sends the next statement.
+  connection.prependListener('readyForQuery', onReady).on('end', end);
+  current.set(client, transaction);
+  return transaction;
+}
+
+/** Marks the rest of the function that sends BEGIN. Nothing encloses that function, so `run` is of no use. */
+export const noteBegin = (client: SqlRunner): void => begun.enterWith(transactionOf(client));
+
+/** The client whose open transaction was begun in this async context. That does not prove that the caller writes through it. */
+export function inheritedClient(): SqlRunner | undefined {
+  const transaction = begun.getStore();
+  return transaction?.isOpen === true ? transaction.client : undefined;
+}

@@ -1,0 +1,75 @@
+// @module-tag postgres
+// `@Locked` calls that keep a connection while they wait.
+import fc from 'fast-check';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { SqlRunner } from '@latchkey/sdk';
+import { Gate } from '../../../apps/sdk/src/nest/test-support/replicas.js';
+import {
+  type Accounts,
+  balance,
+  database,
+  dataSource,
+  deposit,
+  inPg,
+  inTypeOrm,
+  pool,
+  start,
+  useAccounts,
+} from './locked-accounts.js';
+
+useAccounts();
+
+describe.each(
+  Object.entries<[() => SqlRunner, (accounts: Accounts) => Promise<unknown>]>({
+    TypeORM: [() => dataSource, (accounts) => inTypeOrm((sql) => accounts.run(sql, () => deposit(sql)))],
+    'pg in a closure': [() => pool, (accounts) => inPg((sql) => accounts.run(null, () => deposit(sql)))],
+    'a decorator': [() => pool, (accounts) => accounts.below()],
+  }),
+)('callers that wait in transactions of %s', (_, [shared, call]) => {
+  /** Starts a holder without a connection, and then callers that take all eight. */
+  async function crowd() {
+    const { accounts } = await start();
+    const hung = new Gate();
+    onTestFinished(hung.open);
+    const holder = accounts.run(null, () => hung.pass().then(() => deposit(shared())));
+    await hung.reachedBy(1);
+    const callers = Promise.allSettled(Array.from({ length: 12 }, () => call(accounts)));
+    await expect.poll(() => pool.waitingCount + Object(dataSource.driver).master.waitingCount).toBeGreaterThan(0);
+    return { hung, holder, callers };
+  }
+
+  it('leave the holder a connection', async () => {
+    const { hung, holder, callers } = await crowd();
+    hung.open();
+    await holder;
+    const counted = (await callers).filter(({ status }) => status === 'fulfilled');
+    expect([counted.length, await balance()]).toEqual([12, 13]);
+    await expect.poll(() => database.sessions('pid <> pg_backend_pid()')).toBeLessThanOrEqual(9);
+  });
+
+  it('make room for other queries while the holder hangs', async () => {
+    const { hung, holder, callers } = await crowd();
+    await shared().query('SELECT 1');
+    hung.open();
+    await holder;
+    const refusals = (await callers).flatMap((each) => (each.status === 'rejected' ? [each.reason.message] : []));
+    expect(refusals).toEqual(refusals.map(() => expect.stringContaining('Take the lock before the transaction')));
+    expect(refusals.length).toBeGreaterThan(0);
+    expect(refusals.length).toBeLessThanOrEqual(8);
+    expect(await balance()).toBe(13 - refusals.length);
+  });
+});
+
+it('counts every deposit, in whatever order its callers take the lock and a connection', async () => {
+  const { accounts } = await start();
+  const calls = [
+    () => accounts.run(null, () => inTypeOrm(deposit)),
+    () => accounts.run(null, () => deposit(pool)),
+    () => accounts.fenced(),
+    () => accounts.below(),
+    () => inPg((sql) => accounts.run(null, () => deposit(sql))),
+    ...[1, 2].map(() => () => inTypeOrm((sql) => accounts.run(sql, () => deposit(sql)))),
+  ];
+  await Promise.all(fc.sample(fc.constantFrom(...calls), { seed: 1, numRuns: 50 }).map((call) => call()));
+  expect(await balance()).toBe(50);
+});
