@@ -10,6 +10,8 @@ const ADAPTER_SET_UP =
   '^apps/server/src/adapters/(socketio-peer-transport|lmdb-log-store|postgres-log-store|memory-log-store)\\.ts$';
 /** The pure part of the scheduler. */
 const STEPS = 'libs/scheduler/src/steps/';
+/** Plumbing that every impure part may use. */
+const TEXT = 'libs/text/';
 const TEST_FILE = '\\.test\\.ts$|/test-support/';
 
 const mayImportOnly = (name, from, allowed, comment) => ({
@@ -114,7 +116,7 @@ export default {
     mayImportOnly(
       'replica-owns-ports',
       lib('replica'),
-      ['libs/replica/', 'libs/bytes/', 'libs/scheduler/', 'libs/raft/'],
+      ['libs/replica/', 'libs/bytes/', TEXT, 'libs/scheduler/', 'libs/raft/'],
       'The driver knows Raft and its own ports.',
     ),
     noBuiltIns('replica', lib('replica')),
@@ -130,6 +132,7 @@ export default {
       lib('node-service'),
       [
         'libs/node-service/',
+        TEXT,
         'libs/config/src/(files|jobs|schemas)/',
         'libs/raft/',
         'libs/replica/',
@@ -158,7 +161,7 @@ export default {
     mayImportOnly(
       'storage-lmdb',
       lib('storage-lmdb'),
-      ['libs/storage-lmdb/', 'libs/replica/', 'libs/scheduler/', 'libs/raft/', ...npm('lmdb')],
+      ['libs/storage-lmdb/', TEXT, 'libs/replica/', 'libs/scheduler/', 'libs/raft/', ...npm('lmdb')],
       'Adapters know ports, not each other.',
     ),
     mayImportOnly(
@@ -166,6 +169,7 @@ export default {
       lib('storage-postgres'),
       [
         'libs/storage-postgres/',
+        TEXT,
         'libs/bytes/',
         'libs/network/',
         'libs/replica/',
@@ -195,6 +199,7 @@ export default {
       '^libs/config/src/files/',
       [
         'libs/config/src/(files|rules)/',
+        TEXT,
         'libs/contracts/',
         ...npm('dotenv', 'jsonc-parser', 'properties-file', 'smol-toml', 'yaml'),
       ],
@@ -203,7 +208,7 @@ export default {
     mayImportOnly(
       'config-schemas',
       '^libs/config/src/schemas/',
-      ['libs/config/src/schemas/', 'libs/config/src/rules/', ...npm('ajv', 'ajv-formats', 're2js')],
+      ['libs/config/src/schemas/', TEXT, 'libs/config/src/rules/', ...npm('ajv', 'ajv-formats', 're2js')],
       'Validation knows nothing of the cluster.',
     ),
     mayImportOnly(
@@ -215,12 +220,19 @@ export default {
     mayImportOnly(
       'job-status',
       lib('job-status'),
-      ['libs/(job-status|contracts)/', ...npm('croner')],
+      ['libs/(job-status|contracts)/', TEXT, ...npm('croner')],
       'It runs in the CLI and in the browser.',
     ),
     noBuiltIns('job-status', lib('job-status')),
+    mayImportOnly('text', lib('text'), [TEXT, ...npm('@exodus/bytes')], 'It ships in the SDK and runs in the browser.'),
+    noBuiltIns('text', lib('text')),
     mayImportOnly('network', lib('network'), ['libs/network/'], 'It ships in the SDK.'),
-    mayImportOnly('tls', lib('tls'), ['libs/tls/'], 'Certificate files and listeners know nothing of the cluster.'),
+    mayImportOnly(
+      'tls',
+      lib('tls'),
+      ['libs/tls/', TEXT],
+      'Certificate files and listeners know nothing of the cluster.',
+    ),
     mayImportOnly(
       'compile-cache',
       lib('compile-cache'),
@@ -232,7 +244,7 @@ export default {
     mayImportOnly(
       'conformance',
       lib('conformance'),
-      ['libs/conformance/', 'libs/raft/', 'libs/replica/', 'libs/state-machine/', ...npm('vitest', 'fast-check')],
+      ['libs/conformance/', TEXT, 'libs/raft/', 'libs/replica/', 'libs/state-machine/', ...npm('vitest', 'fast-check')],
       'Suites know ports, never adapters.',
     ),
     mayImportOnly(
@@ -269,6 +281,7 @@ export default {
       [
         'apps/sdk/',
         'libs/config/src/rules/',
+        TEXT,
         STEPS,
         'libs/(bytes|contracts|job-status|network)/',
         ...npm(
@@ -291,6 +304,7 @@ export default {
       '^apps/dashboard/',
       [
         'apps/dashboard/',
+        TEXT,
         'libs/(contracts|job-status)/',
         'libs/config/src/rules/',
         'apps/server/src/.*\\.schemas\\.ts$',
@@ -345,7 +359,7 @@ export default {
       // Instructions are counted in one process.
       from: { path: '^(apps/cli|test/faults|tools/(bench|demo))/', pathNot: '^tools/bench/src/instructions/counted/' },
       to: {
-        path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|compile-cache|tls|network|job-status)/))',
+        path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|compile-cache|tls|network|job-status|text)/))',
       },
     },
     {

@@ -18,7 +18,7 @@ export {
   type SyncedFile,
 } from './sync/sync-file.js';
 export type { Credentials } from './ports/credentials.js';
-export { decodeText, readTls, readToken } from './credentials/read-credentials.js';
+export { credentialText, readTls, readToken } from './credentials/read-credentials.js';
 export { hangUpHint, tlsFailure } from './credentials/tls-failure.js';
 export type { LatchkeyErrorCode } from './errors/latchkey-error.js';
 export { hasCode, LatchkeyError, throttleDelayMs } from './errors/latchkey-error.js';

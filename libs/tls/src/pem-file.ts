@@ -1,9 +1,11 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
+import { decodeText, NotText } from '@latchkey/text';
 
 /** Several times a system's whole CA bundle. */
 const MAX_FILE_BYTES = 1024 * 1024;
 const BLOCK = /-----BEGIN ([A-Z\d ]{1,40})-----([^-]*)-----END \1-----/g;
+const NOT_TEXT = 'is not a PEM file (not text); save the file as UTF-8, or convert DER or PKCS #12 with openssl';
 const READ_PROBLEMS: Readonly<Record<string, string>> = {
   ENOENT: 'does not exist',
   EACCES: 'cannot be read: permission denied',
@@ -73,12 +75,11 @@ function readText(path: string, role: TlsFileRole): string {
   let problem: string;
   try {
     const stats = statSync(path);
-    // PEM is ASCII, so dropping NUL bytes decodes UTF-16 too. A byte order mark is text outside the blocks.
-    if (stats.isFile() && stats.size <= MAX_FILE_BYTES) return readFileSync(path, 'utf8').replaceAll('\0', '');
+    if (stats.isFile() && stats.size <= MAX_FILE_BYTES) return decodeText(readFileSync(path));
     problem = stats.isFile() ? `is larger than ${MAX_FILE_BYTES} bytes` : 'is not a regular file';
   } catch (error) {
     const code = String(error instanceof Error && 'code' in error ? error.code : error);
-    problem = READ_PROBLEMS[code] ?? `cannot be read: ${code}`;
+    problem = error instanceof NotText ? NOT_TEXT : (READ_PROBLEMS[code] ?? `cannot be read: ${code}`);
   }
   throw new TlsFileError(role, `${path} ${problem}`);
 }

@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { decodeText, readTls, readToken, type Credentials } from '@latchkey/sdk-core';
+import { credentialText, readTls, readToken, type Credentials } from '@latchkey/sdk-core';
 import { systemErrorCode, usageError } from '../cli-error.js';
 import { isStdin } from '../files/path-arguments.js';
 
@@ -26,7 +26,7 @@ export function loadCredentials(sources: CredentialSources): Credentials {
   const tls = (ca ?? cert ?? key) === undefined ? {} : { tls: readTls({ ca, cert, key }, nameOf) };
   if (tokenFile === undefined) return token === undefined ? tls : { ...tls, token: readToken(token, 'LATCHKEY_TOKEN') };
   const name = label('--token-file', tokenFile);
-  return { ...tls, token: readToken(tokenIn(decodeText(readFile(tokenFile, name), name)), name) };
+  return { ...tls, token: readToken(tokenIn(credentialText(readFile(tokenFile, name), name)), name) };
 }
 
 /** Besides a bare token, accepts comments, quotes, a `LATCHKEY_TOKEN=` line and the output of `--json`. */

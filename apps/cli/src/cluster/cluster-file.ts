@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { stringify } from 'yaml';
+import { decodeText, NotText } from '@latchkey/text';
 import { messageOf, systemErrorCode, usageError } from '../cli-error.js';
 import {
   SECRET_FILES,
@@ -22,7 +23,7 @@ import {
   NodeTlsFields,
   type Place,
 } from './cluster-fields.js';
-import { decodeYaml, parseYaml } from './cluster-yaml.js';
+import { parseYaml } from './cluster-yaml.js';
 import { listenerOf, readListener, readPeerUrl } from './node-addresses.js';
 import { assertSettingNames } from './setting-names.js';
 import { isStdin, refuseEmptyPath } from '../files/path-arguments.js';
@@ -38,9 +39,10 @@ export function readClusterFile(path: string, warn?: (message: string) => void):
   refuseEmptyPath(path);
   let text: string;
   try {
-    text = decodeYaml(readFileSync(isStdin(path) ? 0 : path));
+    text = decodeText(readFileSync(isStdin(path) ? 0 : path));
   } catch (error) {
     if (systemErrorCode(error) === 'ENOENT') throw usageError(`cluster file not found: ${path}`);
+    if (error instanceof NotText) throw usageError(`${path}:${error.line}: ${error.message}`);
     throw usageError(`cannot read the cluster file ${path}: ${messageOf(error)}`);
   }
   return parseClusterFile(text, path, warn);

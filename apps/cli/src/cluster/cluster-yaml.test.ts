@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { decodeText } from '@latchkey/text';
 import type { ClusterDescription } from './cluster-description.js';
 import { parseClusterFile } from './cluster-file.js';
-import { decodeYaml } from './cluster-yaml.js';
 
 const CLEAN = `clusterId: shop
 nodes:
@@ -13,7 +13,7 @@ nodes:
 `;
 const CLIENT = '{ host: 127.0.0.1, port: 7301 }';
 const read = (content: string | Buffer): ClusterDescription =>
-  parseClusterFile(decodeYaml(Buffer.from(content)), 'c.yaml');
+  parseClusterFile(decodeText(Buffer.from(content)), 'c.yaml');
 
 describe('a cluster file as people save it', () => {
   it.each([
@@ -61,7 +61,7 @@ describe('a cluster file as people save it', () => {
     ['the file is empty', ''],
     ['c.yaml:1: typographic quote', CLEAN.replace('shop', '“shop”')],
     ['c.yaml:3: invisible character U+200B', CLEAN.replace('n1', 'n1\u200b')],
-    ['c.yaml:1: invalid UTF-8', Buffer.from(`secret: é\n${CLEAN}`, 'latin1')],
+    ['save the file as UTF-8', Buffer.from(`secret: é\n${CLEAN}`, 'latin1')],
     ['client.host: must be a host name or IP address', CLEAN.replace('127.0.0.1', '127.0.0.1:1')],
   ])('reports %s', (message, content) => {
     expect(() => read(content)).toThrow(message);

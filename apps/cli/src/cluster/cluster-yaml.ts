@@ -6,13 +6,6 @@ const UNICODE_SPACE = /[\u00a0\u2000-\u200a\u202f\u205f\u3000]/g;
 const TYPOGRAPHIC_QUOTE = /^[“”„‘’]/;
 const INVISIBLE = /[\u200b\u2060\ufeff]/;
 
-/** Decodes UTF-8, or UTF-16 with a byte order mark (what `>` writes in Windows PowerShell). */
-export function decodeYaml(bytes: Uint8Array): string {
-  if (bytes[0] === 0xff && bytes[1] === 0xfe) return new TextDecoder('utf-16le').decode(bytes);
-  if (bytes[0] === 0xfe && bytes[1] === 0xff) return new TextDecoder('utf-16be').decode(bytes);
-  return new TextDecoder().decode(bytes);
-}
-
 /** @throws CliError (usage) with the line of the first problem */
 export function parseYaml(text: string, path: string, warn: (message: string) => void): unknown {
   const lineCounter = new LineCounter();
@@ -45,7 +38,6 @@ export function parseYaml(text: string, path: string, warn: (message: string) =>
 }
 
 function characterProblem(text: string, isUnquoted: boolean): string | null {
-  if (text.includes('\ufffd') || text.includes('\0')) return 'invalid UTF-8; save the file as UTF-8';
   if (!isUnquoted) return null;
   if (TYPOGRAPHIC_QUOTE.test(text)) return `typographic quote ${text[0]}; use " or '`;
   const invisible = INVISIBLE.exec(text)?.[0].charCodeAt(0).toString(16).toUpperCase();

@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { decodeText, NotText } from '@latchkey/text';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { CHECKED_LATER, optionCheck } from '../options/option-checks.js';
 import type { Credentials, TlsOptions } from '../ports/credentials.js';
@@ -9,7 +10,7 @@ const checkTls = optionCheck<TlsOptions>('connect.tls', { ca: CHECKED_LATER, cer
 
 /** @throws InvalidArgumentError, which never quotes the token */
 export function readToken(input: unknown, field: string = 'token'): string {
-  const token = decodeText(input, field).trim();
+  const token = credentialText(input, field).trim();
   if (token === '') throw invalid(field, 'is empty');
   if (token.length > MAX_TOKEN_CHARACTERS) throw invalid(field, `is longer than ${MAX_TOKEN_CHARACTERS} characters`);
   if (!/^[\x21-\x7e]+$/.test(token))
@@ -71,7 +72,7 @@ function parseKey(pem: string, field: string): KeyObject {
 
 /** Undoes the indentation and escaped line ends that PEM picks up in YAML files and environment variables. */
 function pemOf(input: unknown, field: string): string {
-  const text = decodeText(input, field);
+  const text = credentialText(input, field);
   if (/^.*\.(pem|crt|cer|key)$/.test(text)) throw invalid(field, 'must be the contents of a PEM file, not its path');
   return text
     .split(/\\n|[\r\n]/)
@@ -80,13 +81,16 @@ function pemOf(input: unknown, field: string): string {
     .join('\n');
 }
 
-/** Decodes UTF-8, or the UTF-16 that PowerShell's `>` writes. */
-export function decodeText(input: unknown, field: string): string {
+/** @throws InvalidArgumentError */
+export function credentialText(input: unknown, field: string): string {
   if (typeof input === 'string') return input;
   if (!ArrayBuffer.isView(input)) throw invalid(field, 'must be a string or a Buffer');
-  const bytes = new Uint8Array(input.buffer, input.byteOffset, input.byteLength);
-  if (bytes[0] === 0xfe || bytes[0] === 0) return new TextDecoder('utf-16be').decode(bytes);
-  return new TextDecoder(bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : 'utf-8').decode(bytes);
+  try {
+    return decodeText(new Uint8Array(input.buffer, input.byteOffset, input.byteLength));
+  } catch (error) {
+    if (!(error instanceof NotText)) throw error;
+    throw invalid(field, 'is not text; save the file as UTF-8, or convert a binary certificate or key to PEM');
+  }
 }
 
 function invalid(field: string, problem: string): InvalidArgumentError {

@@ -20,7 +20,6 @@ describe('a key file', () => {
     [KEY, 'line 1: expected <id>:<base64 key>'],
     [`\na:${KEY.slice(0, 24)}`, 'line 2: the key must be 32 bytes'],
     [`a:${KEY}\na:${KEY}`, 'line 2: the key id "a" is used twice'],
-    [Buffer.from(`a:${KEY}`, 'utf16le').toString(), 'is UTF-16'],
   ])('is refused without being quoted (%#)', (text, cause) => {
     expect(() => readEncryptionKeys(text, 'keys')).toThrow(`LATCHKEY_ENCRYPTION_KEYS_FILE: ${cause}`);
     expect(() => readEncryptionKeys(text, 'keys')).not.toThrow(KEY.slice(0, 8));

@@ -19,7 +19,6 @@ export function readEncryptionKeys(text: string, file: string = ''): Pick<NodeSe
  */
 function parseEncryptionKeys(text: string, variable: string): ReadonlyMap<string, KeyObject> {
   const refuse = (problem: string): SettingsError => new SettingsError(variable, problem);
-  if (text.includes('\0')) throw refuse('is UTF-16 or binary; save it as UTF-8 text');
   const keys = new Map<string, KeyObject>();
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     const place = `line ${index + 1}`;

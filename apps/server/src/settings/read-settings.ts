@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { validateSync } from 'class-validator';
 import { MAX_VOTERS, nodeId } from '@latchkey/raft';
+import { decodeText, NotText } from '@latchkey/text';
 import type { PluginFactories } from '../plugins/plugin.js';
 import { isLoopback, listenHost, urlHost } from './addresses.js';
 import { parseAllowedOrigins } from './allowed-origins.js';
@@ -153,8 +154,9 @@ function valueOf(variables: Variables, name: VariableName): string | undefined {
   }
   if (file === undefined || file === '') return undefined;
   try {
-    return readFileSync(file, 'utf8').trim();
+    return decodeText(readFileSync(file)).trim();
   } catch (error) {
+    if (error instanceof NotText) throw new SettingsError(`${name}_FILE`, `${JSON.stringify(file)}: ${error.message}`);
     const code = error instanceof Error && 'code' in error ? ` (${String(error.code)})` : '';
     throw new SettingsError(`${name}_FILE`, `cannot read ${JSON.stringify(file)}${code}`);
   }

@@ -12,7 +12,7 @@ vi.mock('node:fs/promises', async () => {
   const { readFileSync } = await import('node:fs');
   return {
     stat: async (path: string) => statSync(path),
-    readFile: vi.fn(async (path: string) => readFileSync(path, 'utf8')),
+    readFile: vi.fn(async (path: string) => readFileSync(path)),
   };
 });
 

@@ -1,6 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
+import { decodeText, NotText } from '@latchkey/text';
 import { readEncryptionKeys } from './encryption-keys.js';
 import { SECRET_VARIABLES } from './environment.js';
 import { SettingsError } from './settings-error.js';
@@ -49,12 +50,13 @@ export class SecretFiles {
       const read = { version: `${ino}:${size}:${ctimeMs}`, atMs: performance.now() };
       const good = this.#goodReads.get(variable);
       if (good?.version === read.version && read.atMs < good.atMs + REREAD_INTERVAL_MS) return [];
-      const text = await readFile(path, 'utf8');
+      const text = decodeText(await readFile(path));
       const problems = variable === KEYS_VARIABLE ? this.#lostKeys(text, path) : [];
       if (problems.length === 0) this.#goodReads.set(variable, read);
       return problems;
     } catch (error) {
       if (error instanceof SettingsError) return [`it could not restart: ${error.message}`];
+      if (error instanceof NotText) return [`it could not restart: ${variable} ${path}: ${error.message}`];
       const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
       const loss = variable === KEYS_VARIABLE ? ', and has its encryption keys only in memory' : '';
       return [`it cannot read ${variable} ${path} (${code}), so it could not restart${loss}`];

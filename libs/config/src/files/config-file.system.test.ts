@@ -26,9 +26,13 @@ describe.each([
     ['CRLF', text.replaceAll('\n', '\r\n')],
     ['CR', text.replaceAll('\n', '\r')],
     ['UTF-16 LE', Buffer.from(`\uFEFF${text}`, 'utf16le')],
-    ['UTF-16 BE without a BOM', Buffer.from(text, 'utf16le').swap16()],
+    ['UTF-16 BE', Buffer.from(`\uFEFF${text}`, 'utf16le').swap16()],
   ])('reads the same when saved as %s', (_, content) => {
     expect(read(format, content)).toEqual({ values: { city: 'Köln', url: '${HOST}//x' }, warnings: [] });
+  });
+
+  it.each(['latin1', 'utf16le'] as const)('is refused when saved as %s without a byte order mark', (encoding) => {
+    expect(() => read(format, Buffer.from(text, encoding))).toThrow(/^app:\d: .*save the file as UTF-8$/);
   });
 
   it('gives settings or a ConfigFileError after any edit', () => {
@@ -72,7 +76,6 @@ describe('reading', () => {
       { at: ['2024-01-02 03:04:05.123456+01:00', '07:00:00'] },
     ],
     ['env', `A="x\ny"\nB='C:\\temp\\'\nC=\nD=007`, { A: 'x\ny', B: 'C:\\temp\\', C: '', D: '007' }],
-    ['properties', Buffer.from('a=Köln', 'latin1'), { a: 'Köln' }],
     ['properties', 'a=1\n#---\nspring.profiles.active=x\na=2', { a: '2', 'spring.profiles.active': 'x' }],
     [
       'yaml',

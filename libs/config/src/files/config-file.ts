@@ -86,7 +86,7 @@ export function readConfigFile(
   current: Settings,
   { schemas = NO_SCHEMAS, secretKeys = [], isUnchanged }: NamespaceRules = {},
 ): ParsedConfigFile {
-  const file = new SourceFile(name, bytes, format === 'properties', hidesValues);
+  const file = new SourceFile(name, bytes, hidesValues);
   file.syncedKeys = syncedKeys === undefined ? null : new Set(syncedKeys);
   file.samples = new Map(samples);
   const areFlags = format === 'flagd';
@@ -180,7 +180,7 @@ export function readJsonFile(
   name: string,
   bytes: Uint8Array,
 ): { readonly value: unknown; readonly warnings: readonly string[] } {
-  const file = new SourceFile(name, bytes, false, Buffer.from(bytes).includes('"secret"'));
+  const file = new SourceFile(name, bytes, Buffer.from(bytes).includes('"secret"'));
   const value = readJsonValue(file);
   if (value === undefined) throw file.error('the file is empty');
   // As plain objects, which the SDK expects.

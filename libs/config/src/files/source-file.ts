@@ -1,5 +1,5 @@
-import { isUtf8 } from 'node:buffer';
 import { MAX_CONFIG_FILE_BYTES, SECRET_MASK } from '@latchkey/contracts';
+import { decodeText, NotText } from '@latchkey/text';
 import { ConfigFileError } from './config-file-error.js';
 import { MAX_KEPT_WARNINGS, MAX_MESSAGE_CHARACTERS, MAX_WARNINGS } from './limits.js';
 
@@ -37,17 +37,14 @@ export class SourceFile {
   constructor(
     private readonly name: string,
     bytes: Uint8Array,
-    allowsLatin1: boolean,
     /** The file may hold secrets. */
     readonly hidesValues: boolean = false,
   ) {
     if (bytes.length > MAX_CONFIG_FILE_BYTES)
       throw this.error(`the file has ${bytes.length} bytes; the limit is ${MAX_CONFIG_FILE_BYTES}`);
-    this.text = this.decode(Buffer.from(bytes), allowsLatin1)
+    this.text = this.decode(bytes)
       .replace(/^\uFEFF+/, '')
       .replaceAll(/\r\n?/g, '\n');
-    if (this.text.includes('\0'))
-      throw this.error('found a NUL character; save the file as UTF-8 text', this.text.indexOf('\0'));
   }
 
   /** For the part of a message that may come from a value. */
@@ -125,29 +122,11 @@ export class SourceFile {
     return typeof position === 'number' ? this.text.slice(0, position).split('\n').length : position.line;
   }
 
-  private decode(bytes: Buffer, allowsLatin1: boolean): string {
-    const utf16 = utf16EncodingOf(bytes);
-    if (utf16 !== null) {
-      try {
-        return new TextDecoder(utf16, { fatal: true }).decode(bytes);
-      } catch {
-        throw this.error('the file is not valid UTF-16; save it as UTF-8');
-      }
+  private decode(bytes: Uint8Array): string {
+    try {
+      return decodeText(bytes);
+    } catch (error) {
+      throw error instanceof NotText ? this.error(error.message, { line: error.line }) : error;
     }
-    if (isUtf8(bytes)) return bytes.toString('utf8');
-    const text = bytes.toString('latin1');
-    const line = text.split(/\r\n?|\n/).findIndex((part) => !isUtf8(Buffer.from(part, 'latin1'))) + 1;
-    // ISO 8859-1 has no characters at 0x80 to 0x9F, so such a file has some other encoding.
-    if (!allowsLatin1 || /[\x80-\x9f]/.test(text))
-      throw this.error('the text is not valid UTF-8; save the file as UTF-8', { line });
-    this.warn('the text is not valid UTF-8 and was read as ISO 8859-1', { line }, []);
-    return text;
   }
-}
-
-/** By the byte order mark, or else by the zero byte of a first ASCII character. */
-function utf16EncodingOf([first, second]: Buffer): 'utf-16le' | 'utf-16be' | null {
-  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be';
-  return null;
 }

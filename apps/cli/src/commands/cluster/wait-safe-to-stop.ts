@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
 import { STOP_KEY_HEADER, stopKeyOf } from '@latchkey/tls';
+import { decodeText } from '@latchkey/text';
 import { CliError, usageError } from '../../cli-error.js';
 import { requestJson } from '../../client/http-client.js';
 import { RequestFailure, ServiceError } from '../../client/service-error.js';
@@ -131,7 +132,7 @@ function whyNoVerdict(node: string, errors: readonly ServiceError[]): Error {
 function stopKeyHeader(): Record<string, string> {
   const { LATCHKEY_PEER_SECRET: secret, LATCHKEY_PEER_SECRET_FILE: file } = process.env;
   try {
-    const peerSecret = file ? readFileSync(file, 'utf8').trim() : secret;
+    const peerSecret = file ? decodeText(readFileSync(file)).trim() : secret;
     return peerSecret ? { [STOP_KEY_HEADER]: stopKeyOf(peerSecret) } : {};
   } catch {
     // The node then asks for a token.

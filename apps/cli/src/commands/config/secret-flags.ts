@@ -1,6 +1,6 @@
-import { isUtf8 } from 'node:buffer';
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
+import { decodeText, NotText } from '@latchkey/text';
 import { CliError, usageError } from '../../cli-error.js';
 import { parseValue } from '../../arguments/json-value.js';
 import { readInput } from '../../arguments/input-file.js';
@@ -28,11 +28,14 @@ async function readSecret(): Promise<string> {
   return text;
 }
 
-/** Drops a byte order mark, and the line end after a single line. Text of several lines, such as a PEM key, keeps its last one. */
+/** Drops the line end after a single line. Text of several lines, such as a PEM key, keeps its last one. */
 function decode(bytes: Buffer): string {
-  if (!isUtf8(bytes) || bytes.includes(0))
+  try {
+    return decodeText(bytes).replace(/^([^\r\n]*)\r?\n$/, '$1');
+  } catch (error) {
+    if (!(error instanceof NotText)) throw error;
     throw usageError('the secret is not UTF-8 text; convert it, or encode binary data as base64');
-  return new TextDecoder().decode(bytes).replace(/^([^\r\n]*)\r?\n$/, '$1');
+  }
 }
 
 function prompt(): Promise<string> {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { isSlipOf } from '@latchkey/config/rules';
 import { MAX_SYNC_FILES } from '@latchkey/contracts';
 import type { ConfigFileFormat } from '@latchkey/sdk';
+import { decodeText } from '@latchkey/text';
 import { messageOf, usageError } from '../../cli-error.js';
 import { readInput, readJsonInput } from '../../arguments/input-file.js';
 import { refuseEmptyPath, statOf } from '../../files/path-arguments.js';
@@ -97,9 +98,7 @@ function namesIn(folder: string): readonly string[] {
   }
 }
 
-/** The keys that a comment such as `# latchkey: allow-fallback limits/max` names. */
+/** The keys that a comment such as `# latchkey: allow-fallback limits/max` names. Call it once a node has accepted the file. */
 export function allowedFallbacks({ content }: SettingsFile): readonly string[] {
-  // Without its zero bytes, ASCII text in UTF-16 reads the same.
-  const text = Buffer.from(content.includes(0) ? content.filter((byte) => byte !== 0) : content).toString();
-  return Array.from(text.matchAll(ALLOWED_FALLBACK), ([, key = '']) => key);
+  return Array.from(decodeText(content).matchAll(ALLOWED_FALLBACK), ([, key = '']) => key);
 }

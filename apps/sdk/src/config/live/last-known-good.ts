@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { SECRET_MASK } from '@latchkey/contracts';
+import { decodeText } from '@latchkey/text';
 import { warnOnce } from '../../options/option-warnings.js';
 import type { ConfigState, SourcedSetting } from './config-feed.js';
 import type { RevealOptions } from '../secrets/reveal.js';
@@ -30,7 +31,7 @@ export class LastKnownGoodFile {
   async load(): Promise<Saved | null> {
     try {
       const { format, scope, savedAt, historyId, revision, settings } = JSON.parse(
-        (await readFile(this.path, 'utf8')).trim(),
+        decodeText(await readFile(this.path)),
       );
       const ageMs = Math.max(1, Date.now() - Date.parse(savedAt));
       const isWhole =

@@ -1,4 +1,4 @@
-import { isAscii, isUtf8 } from 'node:buffer';
+import { isAscii } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { promisify } from 'node:util';
 import zlib from 'node:zlib';
@@ -6,6 +6,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { findInexactNumber, errorBody, SECRET_MASK, type ErrorBody } from '@latchkey/contracts';
 import { WireError, wireError } from '@latchkey/node-service';
 import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
+import { decodeText } from '@latchkey/text';
 import { encodeValues } from '../../json/encoded-value.js';
 import { parseInSteps } from '../../json/parse-in-steps.js';
 import { BodyUpload } from './body-upload.js';
@@ -128,16 +129,12 @@ async function decompress(bytes: Buffer, encoding: string, upload: BodyUpload | 
   });
 }
 
-/** Refuses what decoding would change: invalid bytes would become U+FFFD. Drops a byte order mark. */
 function decode(bytes: Buffer, charset: string): string {
-  if (/^utf-?8$/.test(charset) && isUtf8(bytes)) return bytes.toString().replace(/^\uFEFF/, '');
   // Some clients name Latin-1 by default.
-  if (ASCII_SUPERSET.test(charset) && isAscii(bytes)) return bytes.toString();
+  if (ASCII_SUPERSET.test(charset) && isAscii(bytes)) return decode(bytes, 'utf-8');
   if (!charset.startsWith('utf')) throw invalid(`unsupported charset "${charset.toUpperCase()}"`);
-  // JSON starts with a byte order mark or an ASCII character, so the first byte gives the order.
-  const isBigEndian = charset === 'utf-16' && (bytes[0] === 0xfe || bytes[0] === 0);
   try {
-    return new TextDecoder(isBigEndian ? 'utf-16be' : charset, { fatal: true }).decode(bytes);
+    return decodeText(bytes, charset);
   } catch {
     throw invalid('must be valid UTF-8, or UTF-16 if Content-Type names that charset');
   }

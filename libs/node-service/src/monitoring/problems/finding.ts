@@ -15,7 +15,7 @@ export const FAILURES_IN_A_ROW = 3;
 const MAX_PROBLEM_DETAILS = 10;
 const MAX_REMEMBERED = 10_000;
 /** What a terminal, a page or a shell would change. The shells have no escape for it in common. */
-const UNPASTABLE = /\p{C}|[^\S ]| {2}/u;
+const UNPASTABLE = /[\p{C}\ufffd]|[^\S ]| {2}/u;
 
 /** The first items, and a last one that counts the others. */
 export function firstOf<Item>(items: readonly Item[], text: (item: Item) => string): string[] {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
+import { decodeText } from '@latchkey/text';
 import { BoundClient } from './channel-binding.js';
 import { invalidAddress, type ConnectionParameters } from './connection-string.js';
 import type { LinkConfig } from './database-link.js';
@@ -91,7 +92,7 @@ function readTlsFiles(parameters: ConnectionParameters): Pick<ConnectionOptions,
     const path = parameters[name];
     if (path === undefined || (name === 'sslrootcert' && path === 'system')) continue;
     try {
-      files[option] = readFileSync(path, 'utf8');
+      files[option] = decodeText(readFileSync(path));
     } catch (error) {
       throw new Error(`cannot read ${name}: ${error instanceof Error ? error.message : String(error)}`, {
         cause: error,

@@ -1,0 +1,1 @@
+export { decodeText, NotText } from './decode-text.js';
