@@ -226,6 +226,7 @@ export default {
     noBuiltIns('job-status', lib('job-status')),
     mayImportOnly('text', lib('text'), [TEXT, ...npm('@exodus/bytes')], 'It ships in the SDK and runs in the browser.'),
     noBuiltIns('text', lib('text')),
+    mayImportOnly('files', lib('files'), ['libs/files/', TEXT], 'It knows nothing of what the files hold.'),
     mayImportOnly('network', lib('network'), ['libs/network/'], 'It ships in the SDK.'),
     mayImportOnly(
       'tls',
@@ -359,7 +360,7 @@ export default {
       // Instructions are counted in one process.
       from: { path: '^(apps/cli|test/faults|tools/(bench|demo))/', pathNot: '^tools/bench/src/instructions/counted/' },
       to: {
-        path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|compile-cache|tls|network|job-status|text)/))',
+        path: '^(apps/server|libs/(?!(contracts|config/src/(files|rules)|backup|compile-cache|tls|network|job-status|text|files)/))',
       },
     },
     {

@@ -13,6 +13,7 @@ import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const ALIASES: Record<string, [string]> = JSON.parse(readFileSync(source('./tsconfig.json'), 'utf8')).compilerOptions
   .paths;
+const resolve = { alias: Object.entries(ALIASES).map(([find, [path]]) => ({ find, replacement: source(path) })) };
 
 const requirements = await checkRequirements();
 
@@ -41,9 +42,7 @@ function projectsOf(kind: Kind, testTimeout: number): ViteUserConfig[] {
 function project(options: TestUserConfig): ViteUserConfig {
   return {
     plugins: [mutationPlugin(), plainExports()],
-    resolve: {
-      alias: Object.entries(ALIASES).map(([find, [path]]) => ({ find, replacement: source(path) })),
-    },
+    resolve,
     test: {
       setupFiles: ['test/support/file-setup.ts'],
       // Transforming the sources is most of a short run.
@@ -72,6 +71,8 @@ function project(options: TestUserConfig): ViteUserConfig {
 }
 
 export default defineConfig({
+  // For the global setup.
+  resolve,
   test: {
     projects: [projectsOf('quick', 120_000), projectsOf('system', 600_000), projectsOf('release', 600_000)].flat(),
     globalSetup: 'test/support/run-postgres.ts',

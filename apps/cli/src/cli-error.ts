@@ -1,3 +1,4 @@
+import { messageOf as wholeMessageOf } from '@latchkey/text';
 import { EXIT_CODE, type ExitCode } from './exit-code.js';
 
 /** Ends the command with one line on stderr (`latchkey: <message>`) and the exit code. Never shows a stack. */
@@ -30,12 +31,7 @@ export function failure(message: string): CliError {
 
 /** The message of anything thrown, on one line. */
 export function messageOf(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
-  return text.replace(/\s*\n\s*/g, ' ').trim();
-}
-
-/** The system error code (`ENOENT`, `EADDRINUSE`, …), or null. */
-export function systemErrorCode(error: unknown): string | null {
-  if (!(error instanceof Error) || !('code' in error)) return null;
-  return typeof error.code === 'string' ? error.code : null;
+  return wholeMessageOf(error)
+    .replace(/\s*\n\s*/g, ' ')
+    .trim();
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatDuration, parseDurationMs } from './duration.js';
+import { parseDurationMs } from './duration.js';
 
 describe('durations on the command line', () => {
   it.each([
@@ -23,21 +23,5 @@ describe('durations on the command line', () => {
 
   it('refuses what no timer can wait', () => {
     expect(() => parseDurationMs('25d')).toThrow(/too long/);
-  });
-});
-
-describe('durations shown to people', () => {
-  it.each([
-    [0, '0 ms'],
-    [-5, '0 ms'],
-    [999.4, '999 ms'],
-    [1_000, '1.0 s'],
-    [59_999, '59.9 s'],
-    [60_000, '1 m'],
-    [250_000, '4 m 10 s'],
-    [7_500_000, '2 h 5 m'],
-    [273_600_000, '3 d 4 h'],
-  ])('shows %d as %s', (durationMs, text) => {
-    expect(formatDuration(durationMs)).toBe(text);
   });
 });

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { enableCompileCache } from '@latchkey/compile-cache';
-import { CliError, messageOf, systemErrorCode } from './cli-error.js';
+import { codeOf } from '@latchkey/text';
+import { CliError, messageOf } from './cli-error.js';
 import { EXIT_CODE } from './exit-code.js';
 
 let isToldToEnd = false;
@@ -19,7 +20,7 @@ async function runNode(): Promise<void> {
 
 async function runCommand(): Promise<void> {
   process.stdout.on('error', (error) => {
-    if (systemErrorCode(error) === 'EPIPE') endWithoutReader();
+    if (codeOf(error) === 'EPIPE') endWithoutReader();
     else tellOfLostOutput(error);
   });
   process.stderr.on('error', () => undefined);

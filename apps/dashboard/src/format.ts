@@ -15,17 +15,6 @@ export function formatBytes(bytes: number): string {
   return `${formatCount(bytes / 1024 ** power)} ${BYTE_UNITS[power]}`;
 }
 
-export function formatDuration(ms: number): string {
-  const seconds = Math.floor(ms / 1_000);
-  const minutes = Math.floor(seconds / 60);
-  const hours = Math.floor(minutes / 60);
-  if (seconds < 1) return `${formatCount(Math.max(0, ms))} ms`;
-  if (minutes < 1) return `${seconds} s`;
-  const rest = (count: number, unit: string): string => (count === 0 ? '' : ` ${count} ${unit}`);
-  if (hours < 1) return `${minutes} min${rest(seconds % 60, 's')}`;
-  return hours < 24 ? `${hours} h${rest(minutes % 60, 'min')}` : `${Math.floor(hours / 24)} d${rest(hours % 24, 'h')}`;
-}
-
 const twoDigits = (numbers: readonly number[]): string[] => numbers.map((number) => String(number).padStart(2, '0'));
 
 /** Local time, with the date unless it is today. */
@@ -35,5 +24,3 @@ export function formatTime(at: number | string): string {
   if (date.toDateString() === new Date().toDateString()) return time;
   return `${twoDigits([date.getFullYear(), date.getMonth() + 1, date.getDate()]).join('-')} ${time}`;
 }
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,5 +1,6 @@
 import type { ClusterNode, Loggers, PartLogger } from '@latchkey/node-service';
 import { HistoryLostError, LogStoreError } from '@latchkey/replica';
+import { codeOf, messageOf } from '@latchkey/text';
 import { growHeapDuring, shrinkHeap, type StartedNode } from './heap-growth.js';
 import { createLoggers } from './logging/part-logger.js';
 import { followDatabaseUrl } from './adapters/adapters.js';
@@ -56,8 +57,8 @@ function exitForDatabase({ code, message }: LogStoreError): never {
 
 /** Why the node could not start, in one line. */
 function exitForStart(error: unknown): never {
-  const code = error instanceof Error && 'code' in error ? error.code : null;
-  const message = error instanceof Error ? error.message : String(error);
+  const code = codeOf(error);
+  const message = messageOf(error);
   if (code === 'EADDRINUSE' || code === 'EACCES' || code === 'EADDRNOTAVAIL')
     exitWithLine(`cannot listen: ${message}`, EXIT.portInUse);
   if (error instanceof LogStoreError) exitForDatabase(error);

@@ -1,4 +1,5 @@
 import { deepStrictEqual } from 'node:assert/strict';
+import { messageOf } from '@latchkey/text';
 
 /** Longer byte strings are compared by length and hash, so that a failure stays readable. */
 const MAX_SHOWN_BYTES = 64;
@@ -10,7 +11,7 @@ export function expectSame(actual: unknown, expected: unknown, situation: string
   try {
     deepStrictEqual(comparable(actual), comparable(expected));
   } catch (error) {
-    throw new Error(`${situation}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    throw new Error(`${situation}: ${messageOf(error)}`, { cause: error });
   }
 }
 

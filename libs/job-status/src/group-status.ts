@@ -1,5 +1,6 @@
 import { describeCrashes, STALLED_LABEL } from '@latchkey/contracts';
 import type { CrashRecord, FailureRecord, InstanceInfo, MoveRecord, RefreshedRecord } from '@latchkey/contracts';
+import { instanceText } from '@latchkey/text';
 import { readGroupRecords, type GroupRecords, type Member } from './group-records.js';
 import { inSteps, type Pause } from './in-steps.js';
 import { jsonIn, listOf, rangeOf, type RangeReader } from './key-reader.js';
@@ -186,7 +187,7 @@ export function clusterProblemsOf(
       .filter(({ lease, labels }) => members.has(lease) && STALLED_LABEL in labels)
       .map(
         ({ name, host, pid, labels }) =>
-          `the main thread of ${name}@${host}[${pid}] has been blocked since ${labels[STALLED_LABEL]}`,
+          `the main thread of ${instanceText({ name, host, pid })} has been blocked since ${labels[STALLED_LABEL]}`,
       ),
   ].filter((problem) => problem !== false);
 }

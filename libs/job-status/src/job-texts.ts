@@ -1,5 +1,6 @@
 // What the CLI and the dashboard both say about jobs, and the times that both accept.
 import { CronKeys, type Requester } from '@latchkey/contracts';
+import { instanceText } from '@latchkey/text';
 import { ControlError } from './control-store.js';
 import type { JobStatus } from './cron/cron-status.js';
 import type { JobEvent, JobRun } from './cron/job-events.js';
@@ -73,7 +74,7 @@ const OFF_SCHEDULE = 'not one of its fire times';
 
 /** As in `the run of invoices for 2025-03-01T03:00:00Z on billing@web-1[7]`. */
 export function runText(name: string, { fireTimeMs, instance, isOffSchedule }: JobRun): string {
-  const where = instance ? ` on ${instance.name}@${instance.host}[${instance.pid}]` : '';
+  const where = instance ? ` on ${instanceText(instance)}` : '';
   return `the run of ${name} for ${timeText(fireTimeMs)}${isOffSchedule ? ` (${OFF_SCHEDULE})` : ''}${where}`;
 }
 

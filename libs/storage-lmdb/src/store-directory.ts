@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { invariant, type NodeId } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
+import { messageOf } from '@latchkey/text';
 import { createEnvironment } from './file/environment.js';
 import { findStructureDamage } from './file/file-structure.js';
 import { RecordFile } from './file/record-file.js';
@@ -10,7 +11,7 @@ import { headRecord, readHead } from './log/log-head.js';
 import { diskAt } from './segments/disk.js';
 import { idOfSegmentName } from './segments/segment-format.js';
 import { SegmentLog, type RecoveryLogger } from './segments/segment-log.js';
-import { messageOf, unusableFile } from './file/store-errors.js';
+import { unusableFile } from './file/store-errors.js';
 
 export type LmdbStoreOptions = {
   /** Created if it does not exist. Must be on a local file system. */

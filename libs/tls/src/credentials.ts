@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { messageOf } from '@latchkey/text';
 import { whyHandshakeFails } from './handshake.js';
 import { readKeyMaterial, whyChainFails, type KeyMaterial, type TlsFiles } from './key-material.js';
 import { TlsFileError } from './pem-file.js';
@@ -94,7 +95,7 @@ export class TlsCredentials {
       this.#material = material;
       log.info(`TLS files reloaded: ${this.#files.certFile} is valid until ${expiryOf(material.certificate)}`);
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error);
+      const problem = messageOf(error);
       if (problem !== this.#reportedProblem) log.warn(`TLS files not reloaded, keeping the previous ones: ${problem}`);
       this.#reportedProblem = problem;
     }

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
-import { decodeText, NotText } from '@latchkey/text';
+import { codeOf, decodeText, NotText } from '@latchkey/text';
 
 /** Several times a system's whole CA bundle. */
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -78,7 +78,7 @@ function readText(path: string, role: TlsFileRole): string {
     if (stats.isFile() && stats.size <= MAX_FILE_BYTES) return decodeText(readFileSync(path));
     problem = stats.isFile() ? `is larger than ${MAX_FILE_BYTES} bytes` : 'is not a regular file';
   } catch (error) {
-    const code = String(error instanceof Error && 'code' in error ? error.code : error);
+    const code = codeOf(error) ?? String(error);
     problem = error instanceof NotText ? NOT_TEXT : (READ_PROBLEMS[code] ?? `cannot be read: ${code}`);
   }
   throw new TlsFileError(role, `${path} ${problem}`);

@@ -30,13 +30,13 @@ it('shows a holder and its queue as they appear, and forces a release by keyboar
   const name = `jobs/${MARKUP}?é#%2F/history`;
   const held = await (await client()).lock(name).acquire({ owner: { host: MARKUP } });
   const waiting = (await client()).lock(name).acquire({ owner: 'second' });
-  await ui.expectRows('Held locks', [/^jobs\/<img.* \| host: <img.* \| \d+ m?s \| 1 waiting \| \d+ m?s \| \d+$/]);
+  await ui.expectRows('Held locks', [/^jobs\/<img.* \| host: <img.* \| [\d.]+ m?s \| 1 waiting \| [\d.]+ m?s \| \d+$/]);
   await ui.expectAccessible();
 
   await ui.page.keyboard.press('/');
   await ui.expectFocus(ui.page.getByRole('searchbox'));
   await ui.activateByKeyboard(ui.link(name));
-  await ui.expectRows('Queue', [/^1 \| second worker <img.*> \S+, pid \d+ \| [\da-f]{16} \| \d+ m?s$/]);
+  await ui.expectRows('Queue', [/^1 \| second worker <img.*> \S+, pid \d+ \| [\da-f]{16} \| [\d.]+ m?s$/]);
   await ui.expectAccessible();
   const confirmation = ui.dialog(`Force release of ${name}?`);
   await ui.activateByKeyboard(ui.button('Force release'));

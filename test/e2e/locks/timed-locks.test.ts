@@ -24,7 +24,7 @@ it('a timed hold is extended over HTTP, and listed and unlocked by the CLI', asy
   await setTtl(hold.id, 1_200_000);
   await expect.poll(() => hold.remainingMs).toBeGreaterThan(TERMS.ttlMs);
   expect(await setTtl((await client.status()).session?.id, 100)).toContain('the session of an SDK client');
-  expect(await cli('locks')).toMatch(new RegExp(`held \\(timed, .+ left of 20 m.*${hold.id}`));
+  expect(await cli('locks')).toMatch(new RegExp(`held \\(timed, .+ left of 20 min.*${hold.id}`));
   expect(await cli('unlock cart')).toContain('cart is free');
   await expect.poll(() => hold.signal.aborted).toBe(true);
   expect(await setTtl(hold.id, 1_000)).toContain('LEASE_NOT_FOUND');

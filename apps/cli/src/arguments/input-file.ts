@@ -1,3 +1,4 @@
+import { messageOf } from '@latchkey/text';
 import { usageError } from '../cli-error.js';
 import type { Output } from '../output/output.js';
 import { openInput, refuseEmptyPath } from '../files/path-arguments.js';
@@ -18,7 +19,7 @@ export async function readInput(path: string): Promise<Buffer> {
       if (byteCount > MAX_INPUT_BYTES) throw new Error(`it is larger than ${MAX_INPUT_BYTES} bytes`);
     }
   } catch (error) {
-    throw usageError(`cannot read ${path}: ${error instanceof Error ? error.message : String(error)}`);
+    throw usageError(`cannot read ${path}: ${messageOf(error)}`);
   }
   return Buffer.concat(chunks);
 }

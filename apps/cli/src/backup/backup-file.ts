@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { appendFile, open, rename, rm } from 'node:fs/promises';
+import { appendFile, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { addAbortSignal } from 'node:stream';
 import {
@@ -10,7 +10,9 @@ import {
   type BackupHeader,
   type BackupSummary,
 } from '@latchkey/backup';
-import { failure, messageOf, systemErrorCode, usageError } from '../cli-error.js';
+import { codeOf } from '@latchkey/text';
+import { syncDirectory } from '@latchkey/files';
+import { failure, messageOf, usageError } from '../cli-error.js';
 import { ignoreFile } from '../files/git-ignore.js';
 import { percentOf, type Progress } from '../output/progress.js';
 import { isStdin, isStream, openInput, refuseEmptyPath, statOf } from '../files/path-arguments.js';
@@ -53,7 +55,7 @@ export async function createBackupFile(
     options.signal.throwIfAborted();
     ignoreFile(file);
     await rename(partial, file);
-    await syncDirectoryOf(file);
+    syncDirectoryOf(file);
     return checked;
   } catch (error) {
     await rm(partial, { force: true });
@@ -77,7 +79,7 @@ export async function checkBackupFile(
   try {
     return await verifyBackup(chunksOf(path, progress, reading));
   } catch (error) {
-    if (systemErrorCode(error) === 'ENOENT') throw usageError(`file not found: ${path}`);
+    if (codeOf(error) === 'ENOENT') throw usageError(`file not found: ${path}`);
     if (error instanceof Compressed)
       throw failure(`${name} is compressed; pipe it through ${error.message}, and give - as the file`);
     if (error instanceof BackupDamaged) throw failure(`${name} is damaged: ${messageOf(error)}`);
@@ -110,10 +112,12 @@ async function* chunksOf(
 }
 
 /** Makes a new file name durable by syncing its directory. Best effort: not every system can open a directory. */
-async function syncDirectoryOf(path: string): Promise<void> {
-  const directory = await open(dirname(path), 'r').catch(() => null);
-  await directory?.sync().catch(() => undefined);
-  await directory?.close();
+function syncDirectoryOf(path: string): void {
+  try {
+    syncDirectory(dirname(path));
+  } catch {
+    // The backup itself is whole and synced.
+  }
 }
 
 /** For a command that only verifies the file. A restore also decodes the rows, and so can tell whether it may use them. */

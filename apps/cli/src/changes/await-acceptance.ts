@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { DEFAULT_ROLLOUT_TIMEOUT_MS, PROMOTION_APPLY_TIMEOUT_MS } from '@latchkey/contracts';
 import { NotAcceptedError, type ConfigClient, type ConfigStatus, type RolloutStatus } from '@latchkey/sdk';
+import { instanceText } from '@latchkey/text';
 import { CliError, messageOf } from '../cli-error.js';
 import { EXIT_CODE } from '../exit-code.js';
-import { instanceText } from '../output/instance-text.js';
 import { printable } from '../output/printable.js';
 import { withProgress } from '../output/progress.js';
 import { shellWord } from '../output/shell-word.js';

@@ -1,6 +1,6 @@
 import type { ConfigNote, ConfigPlan, ConfigWarning, InstanceVerdict } from '@latchkey/sdk';
+import { instanceText } from '@latchkey/text';
 import { effectText, isFallback, type Effects } from '../effects/effects.js';
-import { instanceText } from '../output/instance-text.js';
 import { printable } from '../output/printable.js';
 import { counted, firstOf } from './rollout-text.js';
 import { changeLines, type Line } from './change-lines.js';

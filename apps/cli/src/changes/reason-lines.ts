@@ -1,5 +1,5 @@
 import type { ReaderStatus } from '@latchkey/sdk';
-import { instanceText } from '../output/instance-text.js';
+import { instanceText } from '@latchkey/text';
 import { printable } from '../output/printable.js';
 import { firstOf } from './rollout-text.js';
 

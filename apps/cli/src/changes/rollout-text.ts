@@ -1,6 +1,5 @@
 import type { ConfigWarning, RolloutStatus, RolloutSummary } from '@latchkey/sdk';
-import { formatDuration } from '../duration.js';
-import { instanceText } from '../output/instance-text.js';
+import { formatDuration, instanceText } from '@latchkey/text';
 import { printable } from '../output/printable.js';
 import { shellWord } from '../output/shell-word.js';
 
@@ -87,6 +86,6 @@ function awaited({ instances }: RolloutStatus, state: 'asked' | 'applying', coun
 
 function bakeLeft({ phaseSinceMs, bakeMs, nowMs }: RolloutStatus, ageMs: number): string {
   const leftMs = phaseSinceMs + bakeMs - nowMs - ageMs;
-  if (leftMs > 0) return `${formatDuration(Math.ceil(leftMs / SECOND_MS) * SECOND_MS).replace('.0', '')} left`;
+  if (leftMs > 0) return `${formatDuration(Math.ceil(leftMs / SECOND_MS) * SECOND_MS)} left`;
   return 'waiting for health reports';
 }

@@ -41,7 +41,7 @@ it('gives a log a line for each phase, and repeats it every 30 s', () => {
   view.close();
   expect(lines).toEqual([
     String.raw`check: accepted by 2 of 4 instances; waiting for app\x1b@web[7] and 1 more`,
-    ...['1 m 10 s left', '40 s left', '10 s left', 'waiting for health reports'].map(
+    ...['1 min 10 s left', '40 s left', '10 s left', 'waiting for health reports'].map(
       (end) => `stage 1 of 2: baking on 1 of 4 instances, ${end}`,
     ),
   ]);

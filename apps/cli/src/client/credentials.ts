@@ -1,6 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { credentialText, readTls, readToken, type Credentials } from '@latchkey/sdk-core';
-import { systemErrorCode, usageError } from '../cli-error.js';
+import { codeOf } from '@latchkey/text';
+import { usageError } from '../cli-error.js';
 import { isStdin } from '../files/path-arguments.js';
 
 /** The token itself, and paths for the rest. */
@@ -48,7 +49,7 @@ function readFile(path: string, name: string): Buffer {
   try {
     bytes = piped.get(path) ?? readBounded(path);
   } catch (error) {
-    const code = systemErrorCode(error) ?? 'unknown error';
+    const code = codeOf(error) ?? 'unknown error';
     throw usageError(`cannot read ${name}: ${FILE_PROBLEMS[code] ?? code}`);
   }
   if (bytes.length > MAX_FILE_BYTES) throw usageError(`${name} is larger than ${MAX_FILE_BYTES} bytes`);

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { stringify } from 'yaml';
-import { decodeText, NotText } from '@latchkey/text';
-import { messageOf, systemErrorCode, usageError } from '../cli-error.js';
+import { codeOf, decodeText, NotText } from '@latchkey/text';
+import { messageOf, usageError } from '../cli-error.js';
 import {
   SECRET_FILES,
   STORAGE_KINDS,
@@ -41,7 +41,7 @@ export function readClusterFile(path: string, warn?: (message: string) => void):
   try {
     text = decodeText(readFileSync(isStdin(path) ? 0 : path));
   } catch (error) {
-    if (systemErrorCode(error) === 'ENOENT') throw usageError(`cluster file not found: ${path}`);
+    if (codeOf(error) === 'ENOENT') throw usageError(`cluster file not found: ${path}`);
     if (error instanceof NotText) throw usageError(`${path}:${error.line}: ${error.message}`);
     throw usageError(`cannot read the cluster file ${path}: ${messageOf(error)}`);
   }

@@ -2,8 +2,9 @@ import type { ChildProcess } from 'node:child_process';
 import { spawnCommand } from './spawn-command.js';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { codeOf } from '@latchkey/text';
 import { signalExitCode } from '../processes/interrupt.js';
-import { CliError, messageOf, systemErrorCode } from '../cli-error.js';
+import { CliError, messageOf } from '../cli-error.js';
 import { EXIT_CODE } from '../exit-code.js';
 import { GroupSignalProbe } from './group-signal-probe.js';
 import { hasControllingTerminal, inheritedStdio } from './inherited-files.js';
@@ -194,7 +195,6 @@ class Guard {
 }
 
 function cannotRun(command: string, error: unknown): CliError {
-  if (systemErrorCode(error) === 'ENOENT')
-    return new CliError(EXIT_CODE.commandNotFound, `command not found: ${command}`);
+  if (codeOf(error) === 'ENOENT') return new CliError(EXIT_CODE.commandNotFound, `command not found: ${command}`);
   return new CliError(EXIT_CODE.notExecutable, `cannot run "${command}": ${messageOf(error)}`);
 }

@@ -1,9 +1,9 @@
 import { lstatSync, renameSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
+import { createFileWhole, syncDirectory, writeBeside } from '@latchkey/files';
 import { CliError, failure, messageOf, usageError } from '../cli-error.js';
 import { listenForInterrupt } from '../processes/interrupt.js';
 import { ignoreInGit, makeIgnoredDirectory } from './git-ignore.js';
-import { createFileWhole, syncDirectory, writeBeside } from './whole-file.js';
 
 /** Readable only by its owner unless it is public. */
 export type NewFile = { readonly path: string; readonly text: string; readonly isPublic?: boolean };

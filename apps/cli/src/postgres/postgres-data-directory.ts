@@ -1,9 +1,11 @@
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { chown, mkdir, mkdtemp, open, readdir, readFile, realpath, rename, rm } from 'node:fs/promises';
+import { chown, mkdir, mkdtemp, readdir, readFile, realpath, rename, rm } from 'node:fs/promises';
 import { platform } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { codeOf } from '@latchkey/text';
+import { syncDirectory, writeFileWhole } from '@latchkey/files';
 import { identityOf } from '../processes/process-identity.js';
 import { EmbeddedPostgresError, fileSystemFailure } from './embedded-postgres-error.js';
 import { isReachableBy, type PostgresAccount } from './postgres-account.js';
@@ -65,7 +67,7 @@ export async function prepareDataDirectory(
   binaries: PostgresBinaries,
 ): Promise<{ readonly password: string; readonly isNew: boolean }> {
   const content = await readdir(directory).catch((error: unknown) => {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
+    if (codeOf(error) === 'ENOENT') return [];
     throw fileSystemFailure(error, directory);
   });
   if (content.length === 0) {
@@ -87,9 +89,9 @@ export async function versionOfData(directory: string): Promise<number | null> {
 }
 
 /** Writes the configuration files that Postgres reads at startup. */
-export async function writeSettings(directory: string, port: number, majorVersion: number): Promise<void> {
-  await writeFileWhole(join(directory, 'postgresql.conf'), serverSettings(port, majorVersion), 0o644);
-  await writeFileWhole(join(directory, 'pg_hba.conf'), CLIENT_AUTHENTICATION, 0o644);
+export function writeSettings(directory: string, port: number, majorVersion: number): void {
+  writeFileWhole(join(directory, 'postgresql.conf'), serverSettings(port, majorVersion), 0o644);
+  writeFileWhole(join(directory, 'pg_hba.conf'), CLIENT_AUTHENTICATION, 0o644);
 }
 
 /**
@@ -109,12 +111,12 @@ async function createDataDirectory(
     unfinished = await mkdtemp(`${directory}${UNFINISHED}${process.pid}-`);
     const made = join(unfinished, 'data');
     await mkdir(made, { mode: OWNER_ONLY_DIRECTORY });
-    await writeFileWhole(join(unfinished, 'password'), password, OWNER_ONLY);
+    writeFileWhole(join(unfinished, 'password'), password, OWNER_ONLY);
     await giveTo(account, unfinished, made, join(unfinished, 'password'));
     await initdb(made, account, binaries);
-    await writeFileWhole(join(made, PASSWORD_FILE), `${password}\n`, OWNER_ONLY);
+    writeFileWhole(join(made, PASSWORD_FILE), `${password}\n`, OWNER_ONLY);
     await rename(made, directory);
-    await syncDirectory(dirname(directory));
+    syncDirectory(dirname(directory));
     return password;
   } catch (error) {
     throw error instanceof EmbeddedPostgresError ? error : fileSystemFailure(error, directory);
@@ -177,37 +179,4 @@ async function removeUnfinished(directory: string): Promise<void> {
 export function serverEnvironment(): NodeJS.ProcessEnv {
   if (platform() === 'win32') return process.env;
   return { PATH: process.env['PATH'], LC_ALL: 'C' };
-}
-
-/**
- * Replaces a file atomically and durably. Never follows a symbolic link, which the server's account could have planted.
- */
-export async function writeFileWhole(path: string, text: string, mode: number): Promise<void> {
-  const temporary = `${path}.${randomBytes(4).toString('hex')}`;
-  const file = await open(temporary, 'wx', mode);
-  try {
-    // The umask may have cleared permissions that the server's account needs.
-    await file.chmod(mode);
-    await file.writeFile(text);
-    await file.sync();
-    await rename(temporary, path);
-  } catch (error) {
-    // Retries on a full disk would otherwise pile up temporary files.
-    await rm(temporary, { force: true });
-    throw error;
-  } finally {
-    await file.close();
-  }
-  await syncDirectory(dirname(path));
-}
-
-/** Makes the directory's entries durable. Skipped on Windows, which cannot sync a directory. */
-async function syncDirectory(path: string): Promise<void> {
-  if (platform() === 'win32') return;
-  const directory = await open(path, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }

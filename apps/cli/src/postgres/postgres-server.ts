@@ -40,8 +40,8 @@ export async function startServer(files: ServerFiles, port: number): Promise<Pos
   const { directory } = files;
   const logFile = join(directory, LOG_FILE);
   try {
-    await writeSettings(directory, port, files.binaries.majorVersion);
-    await recordOwner(directory);
+    writeSettings(directory, port, files.binaries.majorVersion);
+    recordOwner(directory);
   } catch (error) {
     throw fileSystemFailure(error, directory);
   }

@@ -77,7 +77,7 @@ describe.each(['linux', 'darwin'])('a postmaster.pid on %s', (name) => {
   it('protects the server of a live owner that has another time zone', async () => {
     const server = await occupy('postgres', directory);
     vi.stubEnv('TZ', 'JST-9');
-    await recordOwner(directory);
+    recordOwner(directory);
     vi.stubEnv('TZ', 'EST5');
     await expect(releaseDataDirectory(directory)).rejects.toThrow(`started by process ${process.pid}`);
     await expectNoSignal(server);

@@ -1,9 +1,9 @@
 import { readFile, realpath, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeFileWhole } from '@latchkey/files';
 import { describeProcess } from '../processes/process-description.js';
 import { identityOf, stateOf, stopProcess, type ProcessIdentity } from '../processes/process-identity.js';
 import { EmbeddedPostgresError } from './embedded-postgres-error.js';
-import { writeFileWhole } from './postgres-data-directory.js';
 
 /** Which of our processes started the server; read by the next start. */
 const OWNER_FILE = 'latchkey.owner';
@@ -38,8 +38,8 @@ export async function postmasterState(directory: string): Promise<PostmasterStat
   };
 }
 
-export async function recordOwner(directory: string): Promise<void> {
-  await writeFileWhole(join(directory, OWNER_FILE), JSON.stringify(identityOf(process.pid)), 0o600);
+export function recordOwner(directory: string): void {
+  writeFileWhole(join(directory, OWNER_FILE), JSON.stringify(identityOf(process.pid)), 0o600);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
+import { writeFileWhole } from '@latchkey/files';
 import { failure } from '../cli-error.js';
 import {
   DURABLE_STORAGE_KINDS,
@@ -10,7 +11,6 @@ import {
 } from '../cluster/cluster-description.js';
 import { readClusterFile, renderClusterFile } from '../cluster/cluster-file.js';
 import { ignoreInGit } from '../files/git-ignore.js';
-import { writeFileWhole } from '../files/whole-file.js';
 import { secured } from '../init/secure-cluster.js';
 import { ensurePeerSecret, nodeDirectory, storeDirectory, type DataDirectory } from './data-directory.js';
 import type { NeededPort } from './free-ports.js';

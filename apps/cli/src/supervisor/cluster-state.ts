@@ -1,5 +1,5 @@
+import { writeFileWhole } from '@latchkey/files';
 import type { StorageKind } from '../cluster/cluster-description.js';
-import { writeFileWhole } from '../files/whole-file.js';
 import { readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
 import { identityFrom } from './instance-lock.js';
 import type { ProcessIdentity } from '../processes/process-identity.js';

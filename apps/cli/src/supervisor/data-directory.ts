@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { createFileWhole } from '@latchkey/files';
 import { failure, messageOf } from '../cli-error.js';
 import type { DurableStorageKind } from '../cluster/cluster-description.js';
 import { makeIgnoredDirectory } from '../files/git-ignore.js';
-import { createFileWhole } from '../files/whole-file.js';
 import { newSecret } from '../init/secure-cluster.js';
 
 /** Not private: under root, Postgres runs as another user and has to pass through to its own folder. */

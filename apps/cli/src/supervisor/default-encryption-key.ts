@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { createFileWhole } from '@latchkey/files';
 import { newEncryptionKey } from '../cluster/encryption-keys.js';
-import { createFileWhole } from '../files/whole-file.js';
 import type { DataDirectory } from './data-directory.js';
 
 export const encryptionKeyFile = (data: DataDirectory): string => join(data.root, 'encryption-keys');

@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
-import { failure, messageOf, systemErrorCode } from '../cli-error.js';
+import { codeOf } from '@latchkey/text';
+import { failure, messageOf } from '../cli-error.js';
 
 /** A port that `up` will need, and what for. */
 export type NeededPort = {
@@ -23,7 +24,7 @@ function listenProblem({ host, port }: NeededPort): Promise<string | null> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error) => {
-      const code = systemErrorCode(error);
+      const code = codeOf(error);
       resolve(code === 'EADDRINUSE' ? 'is already in use' : `cannot be used (${code ?? messageOf(error)})`);
     });
     server.listen({ host, port, exclusive: true }, () => server.close(() => resolve(null)));

@@ -1,6 +1,6 @@
 import { renameSync } from 'node:fs';
+import { createFileWhole } from '@latchkey/files';
 import { failure } from '../cli-error.js';
-import { createFileWhole } from '../files/whole-file.js';
 import { readFileOrNull, removeFile, type DataDirectory } from './data-directory.js';
 import { identityOf, stateOf, type ProcessIdentity } from '../processes/process-identity.js';
 

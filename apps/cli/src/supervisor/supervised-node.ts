@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { writeFileWhole } from '@latchkey/files';
 import { clientUrl, type NodeDescription, type StorageKind } from '../cluster/cluster-description.js';
 import { messageOf } from '../cli-error.js';
 import { BoundedLog } from './bounded-log.js';
-import { writeFileWhole } from '../files/whole-file.js';
 import {
   makeDirectory,
   nodeDirectory,

@@ -1,5 +1,5 @@
+import { formatDuration } from '@latchkey/text';
 import type { StorageKind } from '../cluster/cluster-description.js';
-import { formatDuration } from '../duration.js';
 import { shellWord } from '../output/shell-word.js';
 import { formatTable } from '../output/table.js';
 import { describeExit } from './cluster-supervisor.js';

@@ -1,5 +1,5 @@
 // A sync waits for earlier syncs and for running roll-outs, and aborts the roll-outs that its files revert.
-import { instanceText } from '../output/instance-text.js';
+import { instanceText } from '@latchkey/text';
 import { printable } from '../output/printable.js';
 import { compareFolder, type Comparison } from './plan/compare-folder.js';
 import { mustWait, type ComparedFile, type SyncJob } from './plan/sync-job.js';

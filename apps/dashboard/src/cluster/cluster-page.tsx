@@ -1,12 +1,13 @@
 import type { ActivityResult, ClusterHealthResult, MemberHealth, StatusResult } from '@latchkey/contracts';
 import { Paper, Progress, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { ownMember, useCluster, useLive } from '../api/queries.js';
 import { DataTable } from '../components/data-table.js';
 import { Loaded } from '../components/loaded.js';
 import { Panel } from '../components/panel.js';
 import { Notice, Tag } from '../components/tones.js';
-import { formatBytes, formatCount, formatDuration } from '../format.js';
+import { formatBytes, formatCount } from '../format.js';
 import { ProblemsPanel } from '../problems/problems-panel.js';
 import { MAX_HEALTHY_LAG_ENTRIES } from '../shell/freshness.js';
 import { Chart, type Series } from './chart.js';

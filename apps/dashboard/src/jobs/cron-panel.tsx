@@ -1,5 +1,6 @@
 import { controlNotesOf, nextRunMs, stateText, warningsOf, type JobStatus } from '@latchkey/job-status';
 import { useState, type ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { DataTable } from '../components/data-table.js';
 import { Paged } from '../components/listing.js';
 import { Loaded } from '../components/loaded.js';
@@ -7,7 +8,7 @@ import { NameLink } from '../components/name-link.js';
 import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
 import { Tag } from '../components/tones.js';
-import { counted, formatDuration, formatTime } from '../format.js';
+import { counted, formatTime } from '../format.js';
 import { InstanceName } from '../instances/instance-name.js';
 import { useJobs } from './job-queries.js';
 import { Lines } from './lines.js';

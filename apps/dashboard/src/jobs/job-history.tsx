@@ -1,9 +1,10 @@
 import { detailsOf, eventText, timeText, type JobEvent } from '@latchkey/job-status';
 import { Button, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { DataTable } from '../components/data-table.js';
 import { Panel } from '../components/panel.js';
-import { formatDuration, formatTime } from '../format.js';
+import { formatTime } from '../format.js';
 import { InstanceName } from '../instances/instance-name.js';
 import { Lines } from './lines.js';
 import { StateTag } from './state-tag.js';

@@ -1,7 +1,8 @@
 import { parseFireTime, timeText, type RunJobOptions } from '@latchkey/job-status';
 import { Text, TextInput } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
-import { formatTime, messageOf } from '../format.js';
+import { messageOf } from '@latchkey/text';
+import { formatTime } from '../format.js';
 import { ControlDialog } from './control-dialog.js';
 
 type Props = {

@@ -1,8 +1,8 @@
 import { outcomeText, runJob, runText, type ControlStore, type RunJobOptions } from '@latchkey/job-status';
 import { useEffect, useRef, useState } from 'react';
+import { messageOf } from '@latchkey/text';
 import { LIVE, queryClient } from '../api/queries.js';
 import type { Tone } from '../components/tones.js';
-import { messageOf } from '../format.js';
 import { useControl } from './job-queries.js';
 
 export type Report = { readonly tone: Tone; readonly title: string; readonly text: string };

@@ -1,9 +1,9 @@
 import type { QueueEntrySummary } from '@latchkey/contracts';
 import { Group, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { Tag } from '../components/tones.js';
 import { InstanceName } from '../instances/instance-name.js';
-import { formatDuration } from '../format.js';
 
 type Props = Pick<QueueEntrySummary, 'owner' | 'lease' | 'instance'> & Partial<QueueEntrySummary>;
 

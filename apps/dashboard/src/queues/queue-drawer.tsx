@@ -1,6 +1,7 @@
 import type { QueueDetail, QueueEntrySummary, WireQueueSpace } from '@latchkey/contracts';
 import { Button, Drawer, Stack, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { useLive } from '../api/queries.js';
 import { request } from '../api/request.js';
 import { ConfirmDialog, useFocusRestore } from '../components/confirm-dialog.js';
@@ -8,7 +9,7 @@ import { DataTable } from '../components/data-table.js';
 import { Loaded } from '../components/loaded.js';
 import { NameLink } from '../components/name-link.js';
 import { Panel } from '../components/panel.js';
-import { formatCount, formatDuration } from '../format.js';
+import { formatCount } from '../format.js';
 import { ProblemNotice } from '../problems/problems-panel.js';
 import { FreshnessNotice } from '../shell/freshness.js';
 import { navigate } from '../shell/route.js';

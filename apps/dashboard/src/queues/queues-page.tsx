@@ -1,6 +1,7 @@
 import type { QueueSummary, WireQueueSpace } from '@latchkey/contracts';
 import { Anchor, Group, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { useAuth } from '../api/queries.js';
 import { DataTable } from '../components/data-table.js';
 import { Listing } from '../components/listing.js';
@@ -8,7 +9,7 @@ import { NameLink } from '../components/name-link.js';
 import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
 import { Tag } from '../components/tones.js';
-import { counted, formatCount, formatDuration } from '../format.js';
+import { counted, formatCount } from '../format.js';
 import { useProblemsOf } from '../problems/use-problems.js';
 import { hrefOf, useRoute } from '../shell/route.js';
 import { Owner } from './owner.js';

@@ -1,11 +1,12 @@
 import type { HoldSummary, QueueDetail, WireQueueSpace } from '@latchkey/contracts';
 import { Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { DataTable } from '../components/data-table.js';
 import { Pager } from '../components/listing.js';
 import { Panel } from '../components/panel.js';
 import { Tag, type Tone } from '../components/tones.js';
-import { formatDuration, formatTime } from '../format.js';
+import { formatTime } from '../format.js';
 import { Owner } from './owner.js';
 import { WORDING } from './wording.js';
 

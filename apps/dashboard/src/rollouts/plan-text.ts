@@ -1,12 +1,10 @@
 import type { RolloutPlan, RolloutStage } from '@latchkey/contracts';
-import { formatDuration } from '../format.js';
+import { formatDuration, parseDuration } from '@latchkey/text';
 
 /** The fields of a plan, written as for the command line. */
 export type PlanText = Readonly<Record<'stages' | 'bake' | 'labels' | 'timeout', string>>;
 
 export const DEFAULT_PLAN: PlanText = { stages: '1, 25%, 100%', bake: '1m', labels: '', timeout: '10s' };
-
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, min: 60_000, h: 3_600_000 };
 
 const itemsOf = (text: string): readonly string[] =>
   text.trim() === '' ? [] : text.split(',').map((item) => item.trim());
@@ -18,11 +16,16 @@ const labelsOf = (text: string): readonly string[] =>
     .map((line) => line.trim())
     .filter(Boolean);
 
-/** NaN unless the text is a number with a unit. */
-function durationMs(text: string): number {
-  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) ?(ms|s|min|m|h)$/.exec(text.trim()) ?? [];
-  return Math.round(Number(amount) * (UNIT_MS[unit] ?? Number.NaN));
-}
+/** NaN unless the text is a number with a unit. It may be spelt as the page shows it: `2 min`. */
+const durationMs = (text: string): number =>
+  Math.round(
+    parseDuration(
+      text
+        .trim()
+        .replace(/ (?=[a-z])/, '')
+        .replace(/min$/, 'm'),
+    ),
+  );
 
 /** Only the syntax. The node checks the limits. */
 export function planProblems({ stages, bake, labels, timeout }: PlanText): Partial<PlanText> {

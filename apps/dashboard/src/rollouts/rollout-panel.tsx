@@ -1,6 +1,7 @@
 import type { RolloutStatus, RolloutSummary } from '@latchkey/contracts';
 import { Button, Text, TextInput } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { POLL_MS, useLive } from '../api/queries.js';
 import { request } from '../api/request.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
@@ -10,7 +11,7 @@ import { Notice } from '../components/tones.js';
 import { Differences } from '../config/differences.js';
 import { Outcome, useSaved } from '../config/saved.js';
 import { Notes, Warnings } from '../config/warnings.js';
-import { counted, formatCount, formatDuration, formatTime } from '../format.js';
+import { counted, formatCount, formatTime } from '../format.js';
 import { labelTexts } from '../instances/instance-name.js';
 import { RolloutProgress } from './rollout-progress.js';
 import { PhaseTag, RolloutSteps } from './rollout-steps.js';

@@ -1,10 +1,11 @@
 import type { ParticipantState, RolloutStatus } from '@latchkey/contracts';
 import { Progress, Stack, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { DataTable } from '../components/data-table.js';
 import { Paged } from '../components/listing.js';
 import { Tag, type Tone } from '../components/tones.js';
-import { counted, formatCount, formatDuration } from '../format.js';
+import { counted, formatCount } from '../format.js';
 import { InstanceName, LabelList } from '../instances/instance-name.js';
 
 const PAGE_SIZE = 10;

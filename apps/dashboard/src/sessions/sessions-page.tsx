@@ -1,6 +1,7 @@
 import type { SessionSummary } from '@latchkey/contracts';
 import { Button, Group, Text } from '@mantine/core';
 import { useState, type ReactNode } from 'react';
+import { formatDuration } from '@latchkey/text';
 import { useAuth } from '../api/queries.js';
 import { request } from '../api/request.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
@@ -10,7 +11,7 @@ import { NameLink } from '../components/name-link.js';
 import { Empty, Panel } from '../components/panel.js';
 import { SearchBox } from '../components/search-box.js';
 import { Tag } from '../components/tones.js';
-import { formatCount, formatDuration } from '../format.js';
+import { formatCount } from '../format.js';
 import { InstanceName } from '../instances/instance-name.js';
 import { useRoute } from '../shell/route.js';
 

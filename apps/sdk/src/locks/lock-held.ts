@@ -1,4 +1,5 @@
 import type { WireQueueEntry } from '@latchkey/contracts';
+import { instanceText } from '@latchkey/text';
 import { LockHeldError } from '../errors/latchkey-error.js';
 import { namesOf, type EntryRequest } from './entry-request.js';
 
@@ -27,8 +28,7 @@ export function lockHeldError(request: EntryRequest, { code, details }: Refusal,
 function describeHolder(holder: Partial<WireQueueEntry>, { ownLease, abandoned }: OwnLeases): string {
   const { owner = null, instance = null, lease, fencingToken, holdId, ttlMs } = holder;
   // Quoted, because another client chose this text and it may end up in a log.
-  const where =
-    instance === null ? '' : `, instance ${JSON.stringify(`${instance.name}@${instance.host}[${instance.pid}]`)}`;
+  const where = instance === null ? '' : `, instance ${JSON.stringify(instanceText(instance))}`;
   const under = holdId === undefined ? `lease ${lease}` : `a timed hold with a TTL of ${ttlMs} ms`;
   const facts = `${under}, fencing token ${fencingToken}${where}`;
   const caller = abandoned.has(lease ?? '')

@@ -7,6 +7,7 @@ import type {
   Provider,
   ResolutionDetails,
 } from '@openfeature/server-sdk';
+import { messageOf } from '@latchkey/text';
 import { inBackground } from '../waiting/background.js';
 import type { ConfigClient } from '../config/config-client.js';
 import type { LiveConfig } from '../config/live-config.js';
@@ -160,7 +161,7 @@ export class LatchkeyProvider implements Provider {
       if (flagsChanged.length > 0)
         this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged, metadata: { revision } });
     });
-    live.on('error', (error) => this.#reportStaleness(live, error instanceof Error ? error.message : String(error)));
+    live.on('error', (error) => this.#reportStaleness(live, messageOf(error)));
     this.#storage.replace(live.value);
     this.#live = live;
     this.#timer = inBackground(() => setInterval(() => this.#reportStaleness(live), STALENESS_CHECK_MS).unref());

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { knownPeers, type PartLogger, type Stores } from '@latchkey/node-service';
 import { LogStoreError, type PeerTransport } from '@latchkey/replica';
+import { messageOf } from '@latchkey/text';
 import { SettingsError } from '../settings/settings-error.js';
 import type { NodeSettings } from '../settings/settings.js';
 import type { Plugin, StorageFactory, TransportFactory } from '../plugins/plugin.js';
@@ -116,5 +117,5 @@ function propertyOf(value: unknown, name: string): unknown {
 }
 
 function firstLineOf(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).trim().replace(/\n.*/s, '');
+  return messageOf(error).trim().replace(/\n.*/s, '');
 }

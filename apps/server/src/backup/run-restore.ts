@@ -1,5 +1,6 @@
 import { BackupDamaged, BackupNewer } from '@latchkey/backup';
 import { LogStoreError } from '@latchkey/replica';
+import { messageOf } from '@latchkey/text';
 import { createStores } from '../adapters/adapters.js';
 import { readSettings } from '../settings/read-settings.js';
 import type { NodeSettings } from '../settings/settings.js';
@@ -61,7 +62,7 @@ function reasonOf(error: unknown): string {
   if (error instanceof BackupDamaged) return `the backup is damaged: ${error.message}`;
   if (error instanceof BackupNewer) return `the backup is newer than this release: ${error.message}`;
   if (error instanceof LogStoreError) return `database (${error.code}): ${error.message}`;
-  return error instanceof Error ? error.message : String(error);
+  return messageOf(error);
 }
 
 function exitCodeOf(error: unknown): number {

@@ -3,6 +3,7 @@
 import 'reflect-metadata';
 import { open, writeFile } from 'node:fs/promises';
 import { VERSION } from '@latchkey/node-service';
+import { messageOf } from '@latchkey/text';
 import { openStoppedStore } from '../adapters/adapters.js';
 import { backUpStore } from './store-backup.js';
 
@@ -24,6 +25,6 @@ try {
     await store.close();
   }
 } catch (error) {
-  process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+  process.stderr.write(`${messageOf(error)}\n`);
   process.exitCode = 1;
 }

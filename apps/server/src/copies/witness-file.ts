@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { PartLogger } from '@latchkey/node-service';
 import type { ConfirmedPosition, StoreWitness } from '@latchkey/replica';
+import { writeFileWhole } from '@latchkey/files';
 import type { NodeSettings } from '../settings/settings.js';
 
 type NodeAddress = Pick<NodeSettings, 'clusterId' | 'nodeId' | 'clientPort' | 'peerPort' | 'dataDir'>;
@@ -67,13 +68,9 @@ function stateDirectory(): string[] {
 }
 
 function tryWrite(path: string, text: string): boolean {
-  const partial = `${path}.partial`;
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    remove(partial);
-    // `wx` follows no link that another user has put into a shared directory.
-    writeFileSync(partial, text, { flag: 'wx', mode: 0o600, flush: true });
-    renameSync(partial, path);
+    writeFileWhole(path, text);
     return true;
   } catch {
     // An earlier note here would hide the one that is written elsewhere.

@@ -1,4 +1,5 @@
 import type { GroupStatus, JobProblem, JobStatus, PartitionStatus } from '@latchkey/job-status';
+import { instanceText } from '@latchkey/text';
 import type { Sample, Subject, Summary } from './messages.js';
 
 const MAX_CAUSES = 10;
@@ -131,7 +132,7 @@ function faultsOf({ partitions, members }: GroupStatus): readonly string[] {
   const instances = new Map(members.map(({ id, instance }) => [id, instance]));
   return partitions.flatMap(({ name, state, owner, error }) => {
     const instance = instances.get(owner ?? '');
-    const where = instance ? ` on ${instance.name}@${instance.host}[${instance.pid}]` : '';
+    const where = instance ? ` on ${instanceText(instance)}` : '';
     if (error !== null) return `partition ${name} is ${state}${where}: ${error}`;
     if (state === 'unassigned') return `partition ${name} is unassigned`;
     return owner === null || instances.has(owner) ? [] : `partition ${name} is locked by ${owner}, which is no member`;

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { validateSync } from 'class-validator';
 import { MAX_VOTERS, nodeId } from '@latchkey/raft';
-import { decodeText, NotText } from '@latchkey/text';
+import { codeOf, decodeText, NotText } from '@latchkey/text';
 import type { PluginFactories } from '../plugins/plugin.js';
 import { isLoopback, listenHost, urlHost } from './addresses.js';
 import { parseAllowedOrigins } from './allowed-origins.js';
@@ -157,7 +157,7 @@ function valueOf(variables: Variables, name: VariableName): string | undefined {
     return decodeText(readFileSync(file)).trim();
   } catch (error) {
     if (error instanceof NotText) throw new SettingsError(`${name}_FILE`, `${JSON.stringify(file)}: ${error.message}`);
-    const code = error instanceof Error && 'code' in error ? ` (${String(error.code)})` : '';
+    const code = codeOf(error) === null ? '' : ` (${codeOf(error)})`;
     throw new SettingsError(`${name}_FILE`, `cannot read ${JSON.stringify(file)}${code}`);
   }
 }

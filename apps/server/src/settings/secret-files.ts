@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
-import { decodeText, NotText } from '@latchkey/text';
+import { codeOf, decodeText, NotText } from '@latchkey/text';
 import { readEncryptionKeys } from './encryption-keys.js';
 import { SECRET_VARIABLES } from './environment.js';
 import { SettingsError } from './settings-error.js';
@@ -57,7 +57,7 @@ export class SecretFiles {
     } catch (error) {
       if (error instanceof SettingsError) return [`it could not restart: ${error.message}`];
       if (error instanceof NotText) return [`it could not restart: ${variable} ${path}: ${error.message}`];
-      const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
+      const code = codeOf(error) ?? 'unknown error';
       const loss = variable === KEYS_VARIABLE ? ', and has its encryption keys only in memory' : '';
       return [`it cannot read ${variable} ${path} (${code}), so it could not restart${loss}`];
     }

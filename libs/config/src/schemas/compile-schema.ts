@@ -1,5 +1,6 @@
 import { Ajv, type AnySchema, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
+import { messageOf } from '@latchkey/text';
 import { FORMATS } from './formats.js';
 import { addKeywords } from './keywords.js';
 import { DEPENDENT_NAMES_KEYWORD, isObject, meteredSchema, SchemaError, type KeywordPlace } from './metered-schema.js';
@@ -39,7 +40,7 @@ export function compileSchema(schema: unknown, { isStored = false, isPartial = f
   try {
     validate = compile(schema, { isStored, isPartial }, () => current);
   } catch (error) {
-    throw new SchemaError(shortened(error instanceof Error ? error.message : String(error)));
+    throw new SchemaError(shortened(messageOf(error)));
   }
   return (value, budget) => {
     current = budget;

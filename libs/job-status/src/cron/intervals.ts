@@ -1,7 +1,7 @@
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+import { parseDuration } from '@latchkey/text';
+
 const MIN_INTERVAL_MS = 1_000;
 const MAX_INTERVAL_MS = 366 * 86_400_000;
-const PART = /\s*(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy;
 
 export const isInterval = (expression: unknown): expression is string =>
   typeof expression === 'string' && /^\s*@every/i.test(expression);
@@ -14,10 +14,10 @@ export const isInterval = (expression: unknown): expression is string =>
 export function parseInterval(expression: unknown): ((afterMs: number) => number) | null {
   if (!isInterval(expression)) return null;
   const text = expression.trim().slice('@every'.length);
-  const parts = [...text.matchAll(PART)];
-  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text)
+  const parts = text.split(/(?<=[a-z])(?![a-z])/);
+  const ms = Math.round(parts.reduce((sum, part) => sum + parseDuration(part.trimStart()), 0));
+  if (Number.isNaN(ms))
     throw new Error("an interval needs numbers with the units ms, s, m, h or d, as in '@every 90s' or '@every 1h30m'");
-  const ms = Math.round(parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * Number(UNIT_MS[unit]), 0));
   if (ms < MIN_INTERVAL_MS || ms > MAX_INTERVAL_MS) throw new Error('an interval must be from 1s to 366d');
   return (afterMs) => (Number.isFinite(afterMs) ? (Math.floor(afterMs / ms) + 1) * ms : Infinity);
 }

@@ -1,4 +1,5 @@
 import type { CronReplicaRecord } from '@latchkey/contracts';
+import { instanceText } from '@latchkey/text';
 import { ENDINGS, MAX_ATTEMPTS } from './outcomes.js';
 import { MAX_AHEAD_MS } from './fire-times.js';
 import { isInterval } from './intervals.js';
@@ -127,6 +128,6 @@ function schedulesText({ replicas }: JobView): string {
 function namesOf(replicas: readonly CronReplicaRecord[]): string {
   const names = replicas
     .slice(0, MAX_NAMED_REPLICAS)
-    .map(({ instance }) => (instance ? `${instance.name}@${instance.host}[${instance.pid}]` : 'an unnamed replica'));
+    .map(({ instance }) => (instance ? instanceText(instance) : 'an unnamed replica'));
   return names.join(', ') + (replicas.length > names.length ? ` and ${replicas.length - names.length} more` : '');
 }

@@ -1,5 +1,6 @@
 import { transferWaitMs, type Membership, type NodeId } from '@latchkey/raft';
 import type { Replica, ReplicaStatus } from '@latchkey/replica';
+import { messageOf } from '@latchkey/text';
 
 /** Time for the result to arrive, after the election timeout at which Raft itself gives up a transfer. */
 const HANDOVER_MARGIN_MS = 250;
@@ -40,7 +41,7 @@ export async function handOver(parts: HandoverParts): Promise<HandoverResult | n
     const stopListening = onPeerChanged(endIfHopeless);
     replica.transferLeadership(null).then(
       (leaderId) => end({ leaderId }),
-      (error: unknown) => end({ notHandedOver: error instanceof Error ? error.message : String(error) }),
+      (error: unknown) => end({ notHandedOver: messageOf(error) }),
     );
     endIfHopeless();
   });

@@ -1,4 +1,5 @@
 import type { Clock, ProcessEntry, ProcessState, Roster, RosterView } from '@latchkey/replica';
+import { messageOf } from '@latchkey/text';
 import { Listeners } from '../runtime/listeners.js';
 import { RESCUING } from '../cluster/store/rescue.js';
 import type { PartLogger } from '../ports/loggers.js';
@@ -330,7 +331,7 @@ export class Election implements Standbys {
     if (!isTransient(error) && !isSurvivable) return this.parts.host.fail(error);
     if (isDamage(error) && hasLoaded(this.current)) this.current.store = 'corrupt';
     if (this.state === 'loading') this.nextClaimAtMs = this.parts.clock.nowMs() + CLAIM_PAUSE_MS;
-    this.stepDown(error instanceof Error ? error.message : String(error));
+    this.stepDown(messageOf(error));
   }
 
   private stepDown(reason: string): void {

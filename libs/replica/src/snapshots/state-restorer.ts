@@ -1,5 +1,6 @@
 import type { LogIndex, SnapshotMeta } from '@latchkey/raft';
 import { oneStep, schedulerOf, WORK_PER_STEP, type Steps } from '@latchkey/scheduler';
+import { messageOf } from '@latchkey/text';
 import { RESTORE_PAGE_BYTES } from '../limits.js';
 import type { CheckpointView, StateRow } from '../ports/checkpoint-store.js';
 import type { Clock } from '../ports/clock.js';
@@ -108,7 +109,7 @@ function orCorrupt<Result>(meta: SnapshotMeta, action: () => Result): Result {
   try {
     return action();
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw new LogStoreError('corrupt', `the checkpoint at ${meta.index} cannot be restored: ${reason}`, { cause });
   }
 }

@@ -3,12 +3,13 @@ import { setImmediate } from 'node:timers/promises';
 import { LogStoreError } from '@latchkey/replica';
 import type { Transaction } from 'lmdb';
 import { eventLoopScheduler, oneStep } from '@latchkey/scheduler';
+import { messageOf } from '@latchkey/text';
 import { openEnvironment, type Environment, type OpenOptions } from './environment.js';
 import { FileGuard } from './file-guard.js';
 import { gather } from './gather-changes.js';
 import { commitOnThread } from './large-commit.js';
 import { bytesOf, record, type Change, type KeyRange, type StoredRecord } from './records.js';
-import { corruption, messageOf, panic, rollback } from './store-errors.js';
+import { corruption, panic, rollback } from './store-errors.js';
 import { UseMeter } from './use-meter.js';
 
 /** The version of this record is the token of the process that may write. */

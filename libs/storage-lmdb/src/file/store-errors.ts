@@ -22,7 +22,3 @@ export function panic(path: string, cause: Error): LogStoreError {
   const message = `${path} is unusable after an I/O error (${cause.message}); check the disk and restart the node`;
   return new LogStoreError('unsafe', message, { cause, summary: 'the store had an I/O error' });
 }
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

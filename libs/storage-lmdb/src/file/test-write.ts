@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { access, constants, open, rm, stat } from 'node:fs/promises';
 import { LogStoreError } from '@latchkey/replica';
-import { messageOf } from './store-errors.js';
+import { codeOf, messageOf } from '@latchkey/text';
 
 const TEST_BYTES = 64 * 1024;
 const SUMMARIES: Readonly<Record<string, string>> = {
@@ -38,7 +38,7 @@ export async function testGrowth(path: string, minBytes = 0): Promise<void> {
       await rm(scratch, { force: true });
     }
   } catch (error) {
-    const code = error instanceof Error && 'code' in error ? String(error.code) : 'unknown error';
+    const code = codeOf(error) ?? 'unknown error';
     const summary = SUMMARIES[code] ?? `the store cannot be written (${code})`;
     throw new LogStoreError('unavailable', `cannot write beside ${path}: ${messageOf(error)}`, {
       cause: error,

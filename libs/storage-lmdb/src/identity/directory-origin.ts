@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { judgeStore, LogStoreError, type OriginCheck, type StoreOrigin } from '@latchkey/replica';
+import { messageOf } from '@latchkey/text';
 import type { RecordFile } from '../file/record-file.js';
 import { jsonRecord } from '../file/records.js';
-import { messageOf } from '../file/store-errors.js';
 import type { StoreDirectory } from '../store-directory.js';
 import { bootId } from './boot-id.js';
 

@@ -1,6 +1,7 @@
 import type { LogEntry } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
-import { corruption, messageOf } from '../file/store-errors.js';
+import { messageOf } from '@latchkey/text';
+import { corruption } from '../file/store-errors.js';
 import { decodeEntry } from '../log/log-entries.js';
 import type { LogEnd, LogHead, Segment } from '../log/log-head.js';
 import type { Disk } from './disk.js';

@@ -1,6 +1,7 @@
 import { invariant, type HardState, type LogEntry, type LogPosition } from '@latchkey/raft';
 import { LogStoreError, type PersistBatch } from '@latchkey/replica';
-import { messageOf, rollback } from '../file/store-errors.js';
+import { messageOf } from '@latchkey/text';
+import { rollback } from '../file/store-errors.js';
 import { emptyHead, keptIndexOf, type LogEnd, type LogHead, type Segment } from '../log/log-head.js';
 import type { Disk } from './disk.js';
 import { assertHeadIsCurrent, readLog, readSegment, type ReadLog } from './read-segments.js';

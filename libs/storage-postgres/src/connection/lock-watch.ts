@@ -2,6 +2,7 @@
 // waits in the middle of a statement's messages. See docs/internals/decisions/0039-confirmed-claim.md.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientBase } from 'pg';
+import { messageOf } from '@latchkey/text';
 import { blameTimeout } from './postgres-failure.js';
 import { clientWaitOf, endSession, sessionsAround, type ServerSession } from './pooler/server-sessions.js';
 import { sessionName } from './pooler/session-names.js';
@@ -65,7 +66,7 @@ export class LockWatch {
         this.observer ??= await openWithSpares(url, sessionName(nodeId, 'locks'));
         await (this.isOver ? this.observer.end() : this.check(this.observer, watched));
       } catch (error) {
-        this.finding ??= `cannot look for blocking sessions: ${error instanceof Error ? error.message : String(error)}`;
+        this.finding ??= `cannot look for blocking sessions: ${messageOf(error)}`;
         // Ending a blocker matters more than a quick takeover, if the server has no room for both. The end of the
         // call also fails a check in flight, which says nothing about room.
         if (!this.isOver) void endReserve(url);

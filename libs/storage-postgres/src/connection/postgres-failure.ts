@@ -1,5 +1,6 @@
 import { InvariantViolation } from '@latchkey/raft';
 import { LogStoreError } from '@latchkey/replica';
+import { codeOf } from '@latchkey/text';
 import { isRefusedSetting, setupAdvice } from './link/setup-advice.js';
 import { SilenceError, STEPS } from './link/slow-steps.js';
 
@@ -55,10 +56,10 @@ export function storeFailure(
   if (error instanceof LogStoreError || isBug(error)) return error;
   const advice = thrown instanceof BlockedCall ? thrown.message : setupAdvice(error);
   const text = `${place.database}: ${reasonOf(error)}${advice === null ? '' : `; ${advice}`}`;
-  return new LogStoreError(codeOf(error, place.stage), text, { cause: error, summary: summaryOf(error) });
+  return new LogStoreError(storeCodeOf(error, place.stage), text, { cause: error, summary: summaryOf(error) });
 }
 
-function codeOf(error: unknown, stage: FailureStage): 'unavailable' | 'outcomeUnknown' | 'corrupt' {
+function storeCodeOf(error: unknown, stage: FailureStage): 'unavailable' | 'outcomeUnknown' | 'corrupt' {
   if (isServerError(error) && isRefusedSetting(error)) return 'unavailable';
   if (stage === 'reading') return isServerError(error) && DAMAGE.test(error.code) ? 'corrupt' : 'unavailable';
   // An auto-committed statement that ends with ERROR was rolled back. FATAL, PANIC or a lost connection can come after
@@ -100,5 +101,4 @@ function summaryOf(error: unknown): string {
 const isFailedLookup = (error: unknown): boolean =>
   error instanceof Error && 'syscall' in error && error.syscall === 'getaddrinfo';
 
-const isRefusedConnection = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED';
+const isRefusedConnection = (error: unknown): boolean => codeOf(error) === 'ECONNREFUSED';

@@ -1,6 +1,7 @@
 // The origin is one row, with the fingerprints of the database in which the store's history is known to be complete.
 import type { Origin, StoreFacts } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
+import { codeOf } from '@latchkey/text';
 import { MIGRATION_LOCK } from '../connection/pooler/session-names.js';
 import { IDENTITY_TABLE, ORIGIN_TABLE, STORE_ROW, STORE_TABLE } from '../schema-names.js';
 import { PLACE, TABLES_FINGERPRINT, WAS_CREATED_IN_PLACE } from './fingerprint.js';
@@ -70,7 +71,7 @@ async function addPlace(client: ClientBase): Promise<boolean> {
     await client.query(ADD_PLACE);
     return true;
   } catch (error) {
-    if (error instanceof Error && 'code' in error && CANNOT_ALTER.test(String(error.code))) return false;
+    if (CANNOT_ALTER.test(codeOf(error) ?? '')) return false;
     throw error;
   }
 }

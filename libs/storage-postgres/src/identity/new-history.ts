@@ -1,6 +1,7 @@
 import { LogStoreError, type NewHistory } from '@latchkey/replica';
 import { logIndex, term } from '@latchkey/raft';
 import type { ClientBase } from 'pg';
+import { codeOf } from '@latchkey/text';
 import { assignments, recordColumns, recordValues } from '../checkpoint/checkpoint-record.js';
 import { writeFirstClaim } from './claim-record.js';
 import { checksumOfState } from '../log/durable-row.js';
@@ -88,7 +89,7 @@ async function tryTruncate(client: ClientBase, table: string): Promise<boolean> 
     await client.query(`TRUNCATE ${table}`);
     return true;
   } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === LOCK_NOT_AVAILABLE)) throw error;
+    if (codeOf(error) !== LOCK_NOT_AVAILABLE) throw error;
     // Also restores `lock_timeout`.
     await client.query('ROLLBACK TO SAVEPOINT emptying');
     return false;

@@ -1,5 +1,6 @@
 import { invariant } from '@latchkey/raft';
 import type { ClientBase } from 'pg';
+import { codeOf } from '@latchkey/text';
 import { refusalOf, type Writer } from '../checkpoint/checkpoint-save.js';
 import { LOG_SEGMENTS, type LogSegment } from './log-writer.js';
 import { safeIntegerFrom } from '../connection/statements/safe-integer.js';
@@ -84,7 +85,7 @@ export class LogSegments {
       }
       this.cuts.set(table, cut);
       const horizon = await horizonOfReaders(client, ownSessions).catch((error: unknown) => {
-        if (!hasCode(error, INSUFFICIENT_PRIVILEGE)) throw error;
+        if (codeOf(error) !== INSUFFICIENT_PRIVILEGE) throw error;
         return null;
       });
       if (horizon !== null && horizon < cut.xid) continue;
@@ -109,10 +110,6 @@ async function deleteGarbage(client: ClientBase, table: string): Promise<void> {
   await client.query(`VACUUM (SKIP_LOCKED) ${table}`);
 }
 
-function hasCode(error: unknown, code: string): boolean {
-  return error instanceof Error && 'code' in error && error.code === code;
-}
-
 async function truncateIfGarbage(
   client: ClientBase,
   { table, through }: { readonly table: string; readonly through: number },
@@ -122,7 +119,7 @@ async function truncateIfGarbage(
   try {
     await client.query(`LOCK TABLE ONLY ${table} IN ACCESS EXCLUSIVE MODE`);
   } catch (error) {
-    if (!hasCode(error, LOCK_NOT_AVAILABLE)) throw error;
+    if (codeOf(error) !== LOCK_NOT_AVAILABLE) throw error;
     await client.query('ROLLBACK');
     return;
   }

@@ -1,4 +1,5 @@
 import { LogStoreError } from '@latchkey/replica';
+import { codeOf } from '@latchkey/text';
 import type { DatabaseLink } from '../connection/link/database-link.js';
 import { storeFailure } from '../connection/postgres-failure.js';
 import { STEPS } from '../connection/link/slow-steps.js';
@@ -42,7 +43,7 @@ export class LoginProbe {
 }
 
 function describe(error: unknown): string {
-  if (error instanceof Error && 'code' in error && String(error.code).startsWith('28'))
+  if (codeOf(error)?.startsWith('28') === true)
     return 'the database refuses the role or password in LATCHKEY_DATABASE_URL';
   const failure = storeFailure(error, { stage: 'reading', database: 'database' });
   return failure instanceof LogStoreError ? failure.summary : failure.name;

@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { LogStoreError, type ListedProcess, type ProcessEntry } from '@latchkey/replica';
 import { escapeLiteral, type QueryConfig, type QueryResultRow } from 'pg';
+import { codeOf } from '@latchkey/text';
 import type { KeptSessions } from '../connection/pooler/kept-sessions.js';
 import { unlessOvertaken } from '../connection/overtaking.js';
 import { configure, isShared } from '../connection/pooler/session-setup.js';
@@ -181,7 +182,7 @@ export class RosterSession {
       this.id = id;
       this.published = entry;
     } catch (error) {
-      if (!(error instanceof Error && 'code' in error && error.code === NOT_PERMITTED)) throw error;
+      if (codeOf(error) !== NOT_PERMITTED) throw error;
       this.hasCounter = false;
     }
   }

@@ -1,4 +1,5 @@
 import { Option, type Command } from 'commander';
+import { formatDuration } from '@latchkey/text';
 import { backupJson, backupLine, checkBackupFile, warnIfNewer, type CheckedBackup } from '../../backup/backup-file.js';
 import {
   backUpFromStore,
@@ -100,7 +101,7 @@ async function makeBackup(
     if (!json || !isStdout(file)) warnIfNewer(checked, output.note);
     if (json) return tell(printableJson({ ...backupJson(file, checked), ...fromStore, durationMs }));
     for (const message of skipped) output.note(`latchkey: warning: skipped a node: ${message}`);
-    tell(`${backupLine(file, checked)}; in ${(durationMs / 1_000).toFixed(1)} s`);
+    tell(`${backupLine(file, checked)}; in ${formatDuration(durationMs)}`);
     for (const warning of fromStore?.warnings ?? []) tell(`warning: ${warning}`);
   } catch (error) {
     const exitCode = interrupt.exitCode();

@@ -1,4 +1,5 @@
 import { Option, type Command } from 'commander';
+import { formatDuration } from '@latchkey/text';
 import { checkBackupFile, type CheckedBackup } from '../../backup/backup-file.js';
 import { nextStep, restoreNotes } from '../../backup/restore-advice.js';
 import { restoreOneNode, type RestoredNode, type RestoreTarget } from '../../backup/restore-process.js';
@@ -204,7 +205,7 @@ function tell(
     });
   }
   const names = nodes.map(({ nodeId }) => nodeId).join(', ');
-  const took = `in ${(durationMs / 1_000).toFixed(1)} s`;
+  const took = `in ${formatDuration(durationMs)}`;
   output.line(
     `restored ${names} of cluster ${clusterId} from revision ${fromRevision} of ${from}: ${rowCount} rows, ${took}`,
   );

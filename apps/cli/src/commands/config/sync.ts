@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { checkPlan, MAX_COMMENT_BYTES, MAX_SOURCE_BYTES } from '@latchkey/contracts';
 import type { Latchkey } from '@latchkey/sdk';
+import { cutToBytes } from '@latchkey/text';
 import { messageOf, usageError } from '../../cli-error.js';
 import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
@@ -138,5 +139,4 @@ function parseSource(text: string): string {
 }
 
 /** A long commit message must not stop a pipeline. */
-const shortened = (text: string): string =>
-  new TextDecoder().decode(Buffer.from(text).subarray(0, MAX_COMMENT_BYTES), { stream: true });
+const shortened = (text: string): string => cutToBytes(text, MAX_COMMENT_BYTES);

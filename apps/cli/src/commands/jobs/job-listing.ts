@@ -13,8 +13,8 @@ import {
   type JobStatus,
 } from '@latchkey/job-status';
 import { PermissionDeniedError, type Latchkey } from '@latchkey/sdk';
+import { formatDuration } from '@latchkey/text';
 import { CliError } from '../../cli-error.js';
-import { formatDuration } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';

@@ -1,9 +1,9 @@
 import type { Requester } from '@latchkey/contracts';
 import { outcomeText, runText, type ControlOptions, type JobRun } from '@latchkey/job-status';
 import type { JobHandle } from '@latchkey/sdk';
+import { formatDuration } from '@latchkey/text';
 import { CliError, messageOf } from '../../cli-error.js';
 import { listenForInterrupt } from '../../processes/interrupt.js';
-import { formatDuration } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';

@@ -10,10 +10,11 @@ import {
 } from '@latchkey/job-status';
 import { compare, LatchkeyError, operation, type Latchkey } from '@latchkey/sdk';
 import type { Command } from 'commander';
+import { instanceText } from '@latchkey/text';
 import { CliError, usageError } from '../../cli-error.js';
 import { withClient } from '../../client/with-client.js';
 import { EXIT_CODE } from '../../exit-code.js';
-import { INSTANCE_COLUMN, instanceText } from '../../output/instance-text.js';
+import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable, printable, type Column } from '../../output/table.js';
 import { globalOptions, type GlobalOptions } from '../../client/global-options.js';

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import type { WireHolder } from '@latchkey/contracts';
 import { LockHeldError, type Leadership } from '@latchkey/sdk';
+import { instanceText } from '@latchkey/text';
 import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
 import { CliError, messageOf } from '../../cli-error.js';
 import { parseDurationMs } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
-import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { aborted } from '../../processes/stop-signals.js';
 import { globalOptions } from '../../client/global-options.js';

@@ -1,7 +1,7 @@
 import type { InstanceInfo } from '@latchkey/contracts';
 import type { Command } from 'commander';
+import { formatDuration } from '@latchkey/text';
 import { requestJson, type HttpOptions } from '../../client/http-client.js';
-import { formatDuration } from '../../duration.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';

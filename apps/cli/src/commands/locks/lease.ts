@@ -1,12 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { ResultOf } from '@latchkey/contracts';
+import { formatDuration } from '@latchkey/text';
 import { requestJson } from '../../client/http-client.js';
 import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withOneCluster } from '../../client/one-cluster.js';
 import { ServiceError } from '../../client/service-error.js';
 import { messageOf } from '../../cli-error.js';
-import { formatDuration, parseDurationMs } from '../../duration.js';
+import { parseDurationMs } from '../../duration.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';

@@ -1,5 +1,5 @@
 import type { LockHold } from '@latchkey/sdk';
-import { formatDuration } from '../../duration.js';
+import { formatDuration } from '@latchkey/text';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import { formatTable } from '../../output/table.js';
 import { timedText } from './timed-text.js';

@@ -1,7 +1,6 @@
 import type { WireLock } from '@latchkey/contracts';
 import { LockHeldError, type Latchkey } from '@latchkey/sdk';
-import { formatDuration } from '../../duration.js';
-import { instanceText } from '../../output/instance-text.js';
+import { formatDuration, instanceText } from '@latchkey/text';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { timedText } from './timed-text.js';

@@ -1,10 +1,10 @@
 import type { InstanceInfo, WireLock, WireQueueEntry } from '@latchkey/contracts';
 import { Option, type Command } from 'commander';
 import type { Latchkey } from '@latchkey/sdk';
+import { formatDuration } from '@latchkey/text';
 import { CliError } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import { withClient } from '../../client/with-client.js';
-import { formatDuration } from '../../duration.js';
 import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { RecordedRun, RunOnceContext } from '@latchkey/sdk';
+import { instanceText } from '@latchkey/text';
 import { usageError } from '../../cli-error.js';
 import { parseDurationMs } from '../../duration.js';
-import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { globalOptions } from '../../client/global-options.js';

@@ -1,5 +1,5 @@
 import type { WireQueueEntry } from '@latchkey/contracts';
-import { formatDuration } from '../../duration.js';
+import { formatDuration } from '@latchkey/text';
 
 /** What follows the state of a timed lock, such as ` (timed, 25s left of 30s)`. Empty for other locks. */
 export function timedText({ ttlMs, holdId, remainingMs }: WireQueueEntry): string {

@@ -1,12 +1,11 @@
 import type { InstanceInfo, WireLock } from '@latchkey/contracts';
 import { InvalidArgumentError, type Command } from 'commander';
+import { formatDuration, instanceText } from '@latchkey/text';
 import { CliError } from '../../cli-error.js';
 import { requestJson, type HttpOptions } from '../../client/http-client.js';
 import { withOneCluster } from '../../client/one-cluster.js';
 import { ServiceError } from '../../client/service-error.js';
-import { formatDuration } from '../../duration.js';
 import { EXIT_CODE } from '../../exit-code.js';
-import { instanceText } from '../../output/instance-text.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
 import { globalOptions } from '../../client/global-options.js';

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { InstanceVerdict } from '@latchkey/sdk';
 import { commitFiles } from '@latchkey/sdk-core';
+import { instanceText } from '@latchkey/text';
 import { CliError } from '../../cli-error.js';
 import { acceptedBy } from '../../changes/await-acceptance.js';
 import type { Following } from '../../changes/follow-rollout.js';
 import { acceptedText } from '../../changes/rollout-text.js';
 import { EXIT_CODE } from '../../exit-code.js';
-import { instanceText } from '../../output/instance-text.js';
 import { printable } from '../../output/printable.js';
 import type { Comparison } from '../plan/compare-folder.js';
 import { hasConflict, type FolderPlan } from '../plan/folder-plan.js';

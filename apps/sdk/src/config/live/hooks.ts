@@ -1,4 +1,5 @@
 import { MAX_REASON_BYTES, SECRET_MASK } from '@latchkey/contracts';
+import { cutToBytes, messageOf } from '@latchkey/text';
 import { inBackground } from '../../waiting/background.js';
 import { brandError } from '../../errors/error-brand.js';
 import { hasCode } from '../../errors/latchkey-error.js';
@@ -223,20 +224,8 @@ export class Hooks<Value extends object> {
   }
 }
 
-function messageOf(error: unknown): string {
-  try {
-    // Not `instanceof Error`, which is false for the errors of another realm under Jest.
-    const message = typeof error === 'object' && error !== null && 'message' in error ? error.message : '';
-    return String(message === '' ? error : message);
-  } catch {
-    return 'an error that has no text';
-  }
-}
-
 /** Makes one well-formed line of the text, and cuts it between two characters. */
 export function asReason(text: string): string {
-  const bytes = new Uint8Array(MAX_REASON_BYTES);
   const line = text.slice(0, 2 * MAX_REASON_BYTES).replaceAll(/\p{Cc}+/gu, ' ');
-  const { written } = new TextEncoder().encodeInto(line, bytes);
-  return new TextDecoder().decode(bytes.subarray(0, written)) || 'no reason was given';
+  return cutToBytes(line, MAX_REASON_BYTES) || 'no reason was given';
 }

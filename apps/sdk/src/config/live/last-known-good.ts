@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { SECRET_MASK } from '@latchkey/contracts';
-import { decodeText } from '@latchkey/text';
+import { codeOf, decodeText } from '@latchkey/text';
 import { warnOnce } from '../../options/option-warnings.js';
 import type { ConfigState, SourcedSetting } from './config-feed.js';
 import type { RevealOptions } from '../secrets/reveal.js';
@@ -89,6 +89,3 @@ export class LastKnownGoodFile {
     warnOnce('LATCHKEY_LAST_KNOWN_GOOD', `${action} the last-known-good file ${this.path}: ${cause}`);
   }
 }
-
-const codeOf = (error: unknown): string | undefined =>
-  typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : undefined;

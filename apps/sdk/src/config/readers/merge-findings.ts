@@ -1,5 +1,6 @@
 import { keysAbove } from '@latchkey/config/rules';
 import { MAX_FINDINGS_BYTES, MAX_KEY_BYTES, type RequestOf } from '@latchkey/contracts';
+import { cutToBytes } from '@latchkey/text';
 import { folderOf, isWithin } from '../live/settings-object.js';
 import type { Findings } from './reader.js';
 
@@ -28,9 +29,8 @@ function fitting(paths: readonly string[]): readonly string[] {
   let room = MAX_FINDINGS_BYTES;
   return [...new Set(paths)].sort().flatMap((path) => {
     // A field's name can be longer than any key, and need not be well-formed text.
-    const bytes = new Uint8Array(MAX_KEY_BYTES);
-    const { written } = new TextEncoder().encodeInto(path, bytes);
-    room -= written + 1;
-    return room < 0 ? [] : new TextDecoder().decode(bytes.subarray(0, written));
+    const cut = cutToBytes(path, MAX_KEY_BYTES);
+    room -= Buffer.byteLength(cut) + 1;
+    return room < 0 ? [] : cut;
   });
 }

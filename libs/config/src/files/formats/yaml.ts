@@ -1,4 +1,5 @@
 import { isNode, isPair, isScalar, isSeq, visit, type Node } from 'yaml';
+import { messageOf } from '@latchkey/text';
 import { checkedTree, emptyTree, isTree, type Tree } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
 import { checkYaml11Value } from './yaml-1-1.js';
@@ -32,7 +33,7 @@ function treeOf(file: SourceFile, { contents, offset, isYaml11 }: YamlDocument):
     root = yamlValue(contents);
   } catch (error) {
     throw file.error(
-      `invalid YAML: ${file.quote(error instanceof Error ? error.message : String(error), 'an alias or merge key cannot be resolved')}`,
+      `invalid YAML: ${file.quote(messageOf(error), 'an alias or merge key cannot be resolved')}`,
       offset,
     );
   }

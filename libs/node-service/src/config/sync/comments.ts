@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 import { MAX_COMMENT_BYTES } from '@latchkey/contracts';
 import { DROPPED_HASH_CHARACTERS, SYNC_MARK } from '@latchkey/state-machine';
+import { cutToBytes } from '@latchkey/text';
 
 /** The end of the text makes room for the mark. */
 export function syncComment(fileName: string, text: string = ''): string {
-  const bytes = Buffer.from(`${SYNC_MARK}${fileName}] ${text}`.trimEnd());
-  return new TextDecoder().decode(bytes.subarray(0, MAX_COMMENT_BYTES), { stream: true });
+  return cutToBytes(`${SYNC_MARK}${fileName}] ${text}`.trimEnd(), MAX_COMMENT_BYTES);
 }
 
 /** How the comments of cluster version 7 name a dropped key, which migrated records keep. */

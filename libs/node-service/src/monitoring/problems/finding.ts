@@ -1,5 +1,6 @@
 import { shellWord, type InstanceInfo, type Problem } from '@latchkey/contracts';
 import type { Need } from '@latchkey/state-machine';
+import { instanceText } from '@latchkey/text';
 import type { Guard } from '../../auth/principal.js';
 
 /** A problem, before it is known who asks. Only a caller that meets `needs` gets its name or its description. */
@@ -38,11 +39,5 @@ export function commandLine(command: string, name: string, ...flags: readonly st
   return [isEncoded ? 'latchkey --encoded' : 'latchkey', command, ...words].join(' ');
 }
 
-export const instanceText = (instance: InstanceInfo | null, lease: string): string =>
-  instance === null ? `lease ${lease}` : `${instance.name}@${instance.host}[${instance.pid}]`;
-
-export function durationText(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / 1_000));
-  if (seconds < 120) return `${seconds} s`;
-  return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`;
-}
+export const instanceOrLease = (instance: InstanceInfo | null, lease: string): string =>
+  instance === null ? `lease ${lease}` : instanceText(instance);

@@ -1,10 +1,11 @@
 import { PROBLEM_AFTER_MS, STALLED_LABEL, UNRETURNED_REPORT_MS } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { leaseId, queueNeed } from '@latchkey/state-machine';
+import { formatDuration } from '@latchkey/text';
 import { instanceOf, lastInstanceOf } from '../../wire/wire-instance.js';
 import { queueNames } from '../../kv/pages.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { commandLine, durationText, FAILURES_IN_A_ROW, firstOf, instanceText, type Finding } from './finding.js';
+import { commandLine, FAILURES_IN_A_ROW, firstOf, instanceOrLease, type Finding } from './finding.js';
 import type { LockParts } from './stuck-locks.js';
 
 /** One lost report does not end the problem. */
@@ -15,7 +16,7 @@ export function* idleElections({ reader, clock, reports }: LockParts): Steps<rea
   const nowMs = clock.wallTimeMs();
   const findings = new Map<string, Finding>();
   const who = (lease?: string): string =>
-    lease === undefined ? 'an instance' : instanceText(lastInstanceOf(reader, leaseId(lease)), lease);
+    lease === undefined ? 'an instance' : instanceOrLease(lastInstanceOf(reader, leaseId(lease)), lease);
   /** @param token of a leader that should go. Without a successor, that would only hide the problem. */
   const add = (name: string, cause: string, details: () => readonly string[], token?: number): void => {
     const text = textOfBytes(name);
@@ -28,7 +29,7 @@ export function* idleElections({ reader, clock, reports }: LockParts): Steps<rea
   };
   for (const [name, { count, untilMs, limitMs, lease }] of reports.failedTerms) {
     yield 1;
-    const how = limitMs === undefined ? 'threw an error' : `made no progress for ${durationText(limitMs)}`;
+    const how = limitMs === undefined ? 'threw an error' : `made no progress for ${formatDuration(limitMs)}`;
     if (nowMs >= untilMs) reports.failedTerms.delete(name);
     else if (count >= FAILURES_IN_A_ROW)
       add(name, `its last ${count} leaders have all failed`, () => [
@@ -61,7 +62,7 @@ export function* idleElections({ reader, clock, reports }: LockParts): Steps<rea
     const advice = (): string[] => [`restart ${who(leader.leaseId)}, and set maxStallMs so that others take over`];
     add(
       name,
-      `the main thread of its leader has been blocked for ${durationText(stalledMs)}`,
+      `the main thread of its leader has been blocked for ${formatDuration(stalledMs)}`,
       advice,
       leader.record.createRevision,
     );

@@ -1,21 +1,14 @@
 import { isLockOfJob, PROBLEM_AFTER_MS, STALLED_LABEL } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { queueNeed, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
+import { formatDuration } from '@latchkey/text';
 import type { Guard } from '../../auth/principal.js';
 import { lastInstanceOf } from '../../wire/wire-instance.js';
 import type { LockView } from '../../locks/lock-view.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import type { ClientReports } from './client-reports.js';
 import { cycleOf, freedBy, type Claim } from './deadlocks.js';
-import {
-  commandLine,
-  durationText,
-  FAILURES_IN_A_ROW,
-  firstOf,
-  instanceText,
-  REMEMBERED_MS,
-  type Finding,
-} from './finding.js';
+import { commandLine, FAILURES_IN_A_ROW, firstOf, instanceOrLease, REMEMBERED_MS, type Finding } from './finding.js';
 import { isReader, type PastWaits } from './past-waits.js';
 
 const MAX_OWNER_CHARACTERS = 200;
@@ -91,7 +84,7 @@ export function stuckLock(parts: LockParts, name: string): Finding | null {
   return findingOf(name, (may) => {
     const advice = holders.length === 1 ? deadlockAdvice(parts, { ...first, name }, may) : null;
     return {
-      cause: `${state} for ${durationText(nowMs - sinceMs)}, and ${waiting}`,
+      cause: `${state} for ${formatDuration(nowMs - sinceMs)}, and ${waiting}`,
       details: [
         ...firstOf(holders, (holder) => holderText(locks, name, holder)),
         ...(advice === null ? [] : [advice.detail]),
@@ -141,12 +134,12 @@ function failureText({ reader, clock, waits }: LockParts, name: string, sinceMs:
   // A caller that fails on an old hold may be a rare one, and will fail again.
   const counts = (atMs: number): boolean =>
     nowMs - atMs < (atMs - sinceMs < PROBLEM_AFTER_MS ? PROBLEM_AFTER_MS : REMEMBERED_MS);
-  if (counts(waitedAtMs)) return `a caller failed to get it ${durationText(nowMs - waitedAtMs)} ago`;
+  if (counts(waitedAtMs)) return `a caller failed to get it ${formatDuration(nowMs - waitedAtMs)} ago`;
   if (!counts(triedAtMs)) return null;
   const usual = reader.lockHistory.holds(name).filter(({ reason }) => reason === 'released');
   const longestMs = Math.max(...usual.map(({ fromMs, untilMs }) => untilMs - fromMs));
   if (usual.length < MIN_USUAL_HOLDS || nowMs - sinceMs < UNUSUAL_FACTOR * longestMs) return null;
-  return `a caller was refused ${durationText(nowMs - triedAtMs)} ago; earlier holds took less than ${durationText(longestMs + 1_000)}`;
+  return `a caller was refused ${formatDuration(nowMs - triedAtMs)} ago; earlier holds took less than ${formatDuration(longestMs + 1_000)}`;
 }
 
 /** The lock's problem, if its last holders have all reached `maxHoldMs`, or thrown in `runOnce`. @param name as a byte string */
@@ -172,7 +165,7 @@ export function overrunLock(parts: LockParts, name: string): Finding | null {
       .slice(0, FAILURES_IN_A_ROW)
       .map(
         ({ entryId: { leaseId }, fromMs, untilMs, fencingToken }) =>
-          `held for ${durationText(untilMs - fromMs)} by ${instanceText(lastInstanceOf(reader, leaseId), leaseId)} (token ${fencingToken})`,
+          `held for ${formatDuration(untilMs - fromMs)} by ${instanceOrLease(lastInstanceOf(reader, leaseId), leaseId)} (token ${fencingToken})`,
       ),
     command: commandLine('locks', textOfBytes(name), '--history'),
   }));
@@ -189,9 +182,9 @@ function holdersOf(reader: StateReader, name: string): readonly QueueEntryInfo[]
 function holderText(locks: LockView, name: string, entry: QueueEntryInfo): string {
   const { owner, instance = null, lease, fencingToken, sinceMs, delayed } = locks.holder('locks', name, entry);
   const ownerText = (typeof owner === 'string' ? owner : JSON.stringify(owner)).slice(0, MAX_OWNER_CHARACTERS);
-  const who = `${owner === null ? '' : `${ownerText} on `}${instanceText(instance, lease)}`;
+  const who = `${owner === null ? '' : `${ownerText} on `}${instanceOrLease(instance, lease)}`;
   if (delayed === true) return `${who} has lost its session, and its lock delay runs (token ${fencingToken})`;
   const stalledSince = instance?.labels[STALLED_LABEL];
   const stall = stalledSince === undefined ? '' : `, whose main thread has been blocked since ${stalledSince}`;
-  return `held for ${durationText(sinceMs)} by ${who}${stall} (token ${fencingToken})`;
+  return `held for ${formatDuration(sinceMs)} by ${who}${stall} (token ${fencingToken})`;
 }

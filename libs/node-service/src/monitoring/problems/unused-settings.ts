@@ -9,6 +9,7 @@ import {
   type Reader,
   type StateReader,
 } from '@latchkey/state-machine';
+import { formatDuration } from '@latchkey/text';
 import type { Guard } from '../../auth/principal.js';
 import { lastInstanceOf } from '../../wire/wire-instance.js';
 import { keysOfView, lastWriteTo } from '../../config/readers/reader-status.js';
@@ -16,7 +17,7 @@ import { shownReason } from '../../config/readers/shown-reason.js';
 import { namespaceOfPrefix } from '../../config/readers/wire-rollout.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import type { ClientReports } from './client-reports.js';
-import { commandLine, durationText, firstOf, instanceText, type Finding } from './finding.js';
+import { commandLine, firstOf, instanceOrLease, type Finding } from './finding.js';
 
 /** These releases do not withhold a message that may quote a secret. */
 const QUOTING_SDK = /^0\.[1-3]\./;
@@ -142,7 +143,7 @@ export function settingFinding(
     const details = detailsOf(state, cases, may);
     if (rejecting.length === 0) {
       const sinceMs = cases.reduce((least, { writes }) => Math.min(least, writes.firstAtMs), Infinity);
-      const cause = `${instances} ${has} not applied a change of ${durationText(clock.wallTimeMs() - sinceMs)} ago`;
+      const cause = `${instances} ${has} not applied a change of ${formatDuration(clock.wallTimeMs() - sinceMs)} ago`;
       return { cause, details, command: commandLine('config status', name) };
     }
     const { reader, writes, isStart } = rejecting.reduce((best, each) =>
@@ -194,7 +195,7 @@ function detailsOf(state: StateReader, cases: readonly Case[], may: Guard['may']
       : QUOTING_SDK.test(instance?.version ?? '')
         ? WITHHELD
         : shownReason(state, reader, may);
-    byReason.set(reason, (byReason.get(reason) ?? new Set<string>()).add(instanceText(instance, reader.leaseId)));
+    byReason.set(reason, (byReason.get(reason) ?? new Set<string>()).add(instanceOrLease(instance, reader.leaseId)));
   }
   return firstOf([...byReason], ([reason, who]) => `${firstOf([...who].sort(), String).join(', ')}: ${reason}`);
 }

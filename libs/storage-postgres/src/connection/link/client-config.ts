@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
-import { decodeText } from '@latchkey/text';
+import { decodeText, messageOf } from '@latchkey/text';
 import { BoundClient } from './channel-binding.js';
 import { invalidAddress, type ConnectionParameters } from './connection-string.js';
 import type { LinkConfig } from './database-link.js';
@@ -94,7 +94,7 @@ function readTlsFiles(parameters: ConnectionParameters): Pick<ConnectionOptions,
     try {
       files[option] = decodeText(readFileSync(path));
     } catch (error) {
-      throw new Error(`cannot read ${name}: ${error instanceof Error ? error.message : String(error)}`, {
+      throw new Error(`cannot read ${name}: ${messageOf(error)}`, {
         cause: error,
       });
     }

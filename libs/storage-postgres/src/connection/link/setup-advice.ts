@@ -1,3 +1,4 @@
+import { codeOf } from '@latchkey/text';
 import { SCHEMA } from '../../schema-names.js';
 
 const NO_TLS = /The server does not support SSL connections/;
@@ -56,7 +57,7 @@ const textOf = (error: Error): string => `${'code' in error ? String(error.code)
 
 /** Whether a server has refused the connection or the role. A missing socket may only mean that it is down. */
 export function isSetupMistake(error: unknown): boolean {
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+  const code = codeOf(error) ?? '';
   return code.startsWith('28') || (code !== 'ENOENT' && setupAdvice(error) !== null);
 }
 

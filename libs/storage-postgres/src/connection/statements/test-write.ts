@@ -1,5 +1,6 @@
 import { LogStoreError } from '@latchkey/replica';
 import type { ClientBase } from 'pg';
+import { codeOf } from '@latchkey/text';
 import {
   BATCH_TABLE,
   CHECKPOINT_TABLE,
@@ -49,6 +50,6 @@ export async function testWrite(client: ClientBase): Promise<void> {
   await client.query(LOCK_ROW);
   await client.query(TAKE_SPACE).catch((error: unknown) => {
     // The node itself needs no temporary files.
-    if (!(error instanceof Error && 'code' in error && error.code === TEMP_FILE_LIMIT_EXCEEDED)) throw error;
+    if (codeOf(error) !== TEMP_FILE_LIMIT_EXCEEDED) throw error;
   });
 }

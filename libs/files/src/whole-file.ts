@@ -1,14 +1,28 @@
-import { closeSync, fsyncSync, linkSync, openSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fchmodSync,
+  fsyncSync,
+  linkSync,
+  openSync,
+  renameSync,
+  rmSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { platform } from 'node:os';
 import { dirname } from 'node:path';
-import { systemErrorCode } from '../cli-error.js';
+import { codeOf } from '@latchkey/text';
 
 const OWNER_ONLY = 0o600;
 
-/** Replaces a file atomically and durably. Only its owner can read it, because database URLs contain passwords. */
-export function writeFileWhole(path: string, text: string): void {
-  const temporary = writeBeside(path, text);
-  renameSync(temporary, path);
+/** Replaces a file atomically and durably. By default only its owner can read it, because many hold a password. */
+export function writeFileWhole(path: string, text: string, mode?: number): void {
+  const temporary = writeBeside(path, text, mode);
+  try {
+    renameSync(temporary, path);
+  } finally {
+    rmSync(temporary, { force: true });
+  }
   syncDirectory(dirname(path));
 }
 
@@ -20,7 +34,7 @@ export function createFileWhole(path: string, text: string, mode?: number): bool
     syncDirectory(dirname(path));
     return true;
   } catch (error) {
-    if (systemErrorCode(error) === 'EEXIST') return false;
+    if (codeOf(error) === 'EEXIST') return false;
     throw error;
   } finally {
     unlinkSync(temporary);
@@ -30,13 +44,19 @@ export function createFileWhole(path: string, text: string, mode?: number): bool
 /** @returns the path of the synced file */
 export function writeBeside(path: string, text: string, mode: number = OWNER_ONLY): string {
   const temporary = `${path}.${process.pid}.tmp`;
-  // A leftover would keep its own mode.
   rmSync(temporary, { force: true });
+  // `wx` follows no link that another user has put into a shared directory.
+  const file = openSync(temporary, 'wx', mode);
   try {
-    writeFileSync(temporary, text, { mode, flag: 'wx', flush: true });
+    // The umask may have cleared permissions that another account needs.
+    fchmodSync(file, mode);
+    writeFileSync(file, text);
+    fsyncSync(file);
   } catch (error) {
     rmSync(temporary, { force: true });
     throw error;
+  } finally {
+    closeSync(file);
   }
   return temporary;
 }

@@ -1,0 +1,1 @@
+export { createFileWhole, syncDirectory, writeBeside, writeFileWhole } from './whole-file.js';
