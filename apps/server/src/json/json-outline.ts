@@ -47,7 +47,7 @@ export function isWide(part: unknown): boolean {
 }
 
 /** The index of the closing quote, or the length of the text. */
-export function endOfString(text: string, start: number): number {
+function endOfString(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end >= 0; end = text.indexOf('"', end + 1)) {
     let backslashCount = 0;
     while (text[end - 1 - backslashCount] === '\\') backslashCount += 1;

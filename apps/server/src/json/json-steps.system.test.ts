@@ -1,52 +1,5 @@
-import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { atOnce } from '@latchkey/scheduler';
 import { jsonChunks, JsonText, LazyList, NestedTooDeep, textOf } from './json-chunks.js';
-import { parseInSteps } from './parse-in-steps.js';
-
-const outcome = (parse: () => unknown) => {
-  try {
-    return JSON.stringify(parse());
-  } catch (error) {
-    return error instanceof SyntaxError ? 'refused' : error;
-  }
-};
-const agrees = (text: string, pieceCharacters: number) =>
-  expect(outcome(() => atOnce(parseInSteps(text, () => undefined, pieceCharacters)))).toBe(
-    outcome(() => JSON.parse(text)),
-  );
-const pieces = fc.integer({ min: 1, max: 12 });
-
-describe('parsing in steps', () => {
-  it('gives what JSON.parse gives, also for a text with one character added or dropped', () => {
-    const edits = fc.tuple(fc.nat(), fc.constantFrom('', ' ', ',', ':', '"', '[', ']', '{', '}', '1'), fc.nat(1));
-    fc.assert(
-      fc.property(fc.json(), edits, pieces, (text, [at, added, dropped], size) => {
-        agrees(text, size);
-        agrees(text.slice(0, at % text.length) + added + text.slice((at % text.length) + dropped), size);
-      }),
-      { numRuns: 3_000 },
-    );
-  });
-
-  it('refuses the same sequences of tokens', () => {
-    const tokens = fc.array(fc.constantFrom('[', ']', '{', '}', ',', ' ', '1', '"a":', '"__proto__":', '[]'), {
-      maxLength: 9,
-    });
-    fc.assert(
-      fc.property(tokens, pieces, (parts, size) => {
-        agrees(parts.join(''), size);
-      }),
-      { numRuns: 10_000 },
-    );
-  });
-
-  it('never gives JSON.parse much of a dense text', () => {
-    let longest = 0;
-    atOnce(parseInSteps(`{"a":[${'[],'.repeat(300_000)}0]}`, (piece) => (longest = Math.max(longest, piece.length))));
-    expect(longest).toBeLessThan(40_000);
-  });
-});
 
 describe('writing in steps', () => {
   it('gives what JSON.stringify gives, in small chunks', () => {

@@ -8,11 +8,10 @@ import { WireError, wireError } from '@latchkey/node-service';
 import { eventLoopScheduler, type Steps } from '@latchkey/scheduler';
 import { decodeText } from '@latchkey/text';
 import { encodeValues } from '../../json/encoded-value.js';
-import { parseInSteps } from '../../json/parse-in-steps.js';
-import { BodyUpload } from './body-upload.js';
-import { joinSmallParts } from './join-small-parts.js';
-import { SMALL_UPLOAD_BYTES } from './upload-limit.js';
-import type { UploadPool } from './upload-pool.js';
+import { BodyUpload } from '../uploads/body-upload.js';
+import { joinSmallParts } from '../uploads/join-small-parts.js';
+import { SMALL_UPLOAD_BYTES } from '../uploads/upload-limit.js';
+import type { UploadPool } from '../uploads/upload-pool.js';
 import { MIN_SCANNED_CHARACTERS, outlineProblem } from '../../json/json-outline.js';
 
 /**
@@ -56,7 +55,7 @@ export function limitBody(request: IncomingMessage, pool: () => UploadPool): voi
   if (mayBeLarge) uploads.set(request, new BodyUpload(request, pool(), MAX_BODY_BYTES));
 }
 
-/** A Fastify hook that sets `request.body` to the JSON of the body, if there is one. Parsing stays within the budget of each turn. */
+/** A Fastify hook that sets `request.body` to the JSON of the body, if there is one. */
 export async function readBody(request: FastifyRequest, reply: FastifyReply): Promise<void> {
   const { headers } = request.raw;
   if (headers['content-length'] === undefined && headers['transfer-encoding'] === undefined) return;
@@ -88,7 +87,7 @@ async function jsonOf(request: IncomingMessage, upload: BodyUpload | undefined):
   const text = decode(bytes, CHARSET.exec(type)?.[1]?.toLowerCase() ?? 'utf-8');
   if (text.length >= MIN_SCANNED_CHARACTERS) return eventLoopScheduler.run(largeBodySteps(text));
   await new Promise<void>((resolve) => eventLoopScheduler.admit(text.length / CHARACTERS_PER_MS, resolve));
-  checkNumbers(text, text);
+  checkNumbers(text);
   return text === '' ? {} : JSON.parse(text);
 }
 
@@ -143,7 +142,10 @@ function decode(bytes: Buffer, charset: string): string {
 function* largeBodySteps(text: string): Steps<unknown> {
   const problem = outlineProblem(text, 1);
   if (problem !== null) throw new SyntaxError(problem);
-  const body = yield* parseInSteps(text, (piece) => checkNumbers(piece, text));
+  checkNumbers(text);
+  yield;
+  const body: unknown = JSON.parse(text);
+  yield;
   yield* encodeValues(body);
   // What the handler does with it cannot be timed.
   eventLoopScheduler.charge(text.length / CHARACTERS_PER_MS);
@@ -151,8 +153,8 @@ function* largeBodySteps(text: string): Steps<unknown> {
 }
 
 /** Refuses a number that JavaScript would round, such as the id 1234567890123456789. @throws SyntaxError */
-function checkNumbers(piece: string, body: string): void {
-  const inexact = findInexactNumber(piece);
+function checkNumbers(body: string): void {
+  const inexact = findInexactNumber(body);
   if (inexact === null) return;
   const shown = body.includes('"secret"') ? SECRET_MASK : inexact.slice(0, MAX_SHOWN_CHARACTERS);
   throw new SyntaxError(`the number ${shown} cannot be stored exactly; send it as a string`);

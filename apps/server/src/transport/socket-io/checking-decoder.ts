@@ -4,7 +4,6 @@ import { wireError } from '@latchkey/node-service';
 import type { Steps } from '@latchkey/scheduler';
 import { outlineProblem } from '../../json/json-outline.js';
 import { encodeValues } from '../../json/encoded-value.js';
-import { parseInSteps } from '../../json/parse-in-steps.js';
 
 /** The type, namespace and acknowledgement id of a packet. */
 const PACKET_HEAD = /^[0-6](\d{1,16}-)?(\/[^,]{0,64},)?\d{0,16}(?=\s*[[{])/;
@@ -13,7 +12,7 @@ const EVENT_HEAD = /^2(\/[^,]{0,64},)?\d{0,16}\[\s{0,16}"[\w:]{1,64}"/;
 // The number is not quoted, because it may be a secret.
 const INEXACT_NUMBER = 'has a number that cannot be stored exactly; send it as a string';
 
-/** A large packet that was parsed in steps. `stub` is the same packet without its payload, for the stock decoder. */
+/** A large packet that has been checked and parsed. `stub` is the same packet without its payload, for the stock decoder. */
 export class LargePacket {
   private constructor(
     readonly stub: string,
@@ -23,22 +22,23 @@ export class LargePacket {
 
   /** Parses a packet. Returns null if it is malformed, or is refused and is not an event. */
   static *parse(encoded: string): Steps<LargePacket | null> {
-    let problem = outlineProblem(encoded, 2);
-    if (problem !== null) {
+    const refusal = outlineProblem(encoded, 2);
+    if (refusal !== null) {
       const [event] = EVENT_HEAD.exec(encoded) ?? [];
-      return event === undefined ? null : new LargePacket(`${event}]`, undefined, problem);
+      return event === undefined ? null : new LargePacket(`${event}]`, undefined, refusal);
     }
     const [head] = PACKET_HEAD.exec(encoded) ?? [];
     if (head === undefined) return null;
+    const json = encoded.slice(head.length);
+    const problem = findInexactNumber(json) === null ? null : INEXACT_NUMBER;
+    yield;
     let data: unknown;
     try {
-      data = yield* parseInSteps(encoded.slice(head.length), (piece) => {
-        if (problem === null && findInexactNumber(piece) !== null) problem = INEXACT_NUMBER;
-      });
-    } catch (error) {
-      if (error instanceof SyntaxError) return null;
-      throw error;
+      data = JSON.parse(json);
+    } catch {
+      return null;
     }
+    yield;
     if (!Array.isArray(data)) return new LargePacket(`${head}{}`, data, problem);
     const [name, payload]: readonly unknown[] = data;
     yield* encodeValues(payload);
