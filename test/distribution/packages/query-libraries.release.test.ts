@@ -219,34 +219,46 @@ const orm = await MikroORM.init({ clientUrl: process.env.DATABASE_URL, entities 
     Sequelize: 'db.transaction((tx) => use(tx, async (text) => (await db.query(text, { transaction: tx }))[0]))',
     MikroORM: 'orm.em.fork().transactional((tx) => use(tx, (text) => tx.execute(text)))',
   };
-  const program = (library: string): string => `${library === 'MikroORM' ? MIKRO_ORM : setUp(library)}
+  const program = (
+    library: string,
+    inTransaction: string,
+  ): string => `${library === 'MikroORM' ? MIKRO_ORM : setUp(library)}
 import 'reflect-metadata';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LatchkeyModule, Locked } from '@latchkey/sdk/nest';
 import { createTestCluster } from '@latchkey/sdk/testing';
 import { NestFactory } from '@nestjs/core';
 class Orders { async run(given, work) { return work(); } }
-Reflect.decorate([Locked('orders/42')], Orders.prototype, 'run', Object.getOwnPropertyDescriptor(Orders.prototype, 'run'));
+const method = Object.getOwnPropertyDescriptor(Orders.prototype, 'run');
+Object.defineProperty(Orders.prototype, 'run', Reflect.decorate([Locked('orders/42')], Orders.prototype, 'run', method));
 const imports = [LatchkeyModule.forRoot((await createTestCluster()).connectOptions)];
 const app = await NestFactory.createApplicationContext({ module: class App {}, imports, providers: [Orders] }, { logger: false });
-const inTransaction = (use) => ${IN_TRANSACTION[library]};
+const inTransaction = (use) => ${inTransaction};
 const append = (argument) => inTransaction(async (tx, query) => {
   await app.get(Orders).run(argument(tx), async () => {
     const [{ state }] = await query('SELECT state FROM orders');
     await query(\`UPDATE orders SET state = '\${state}+' RETURNING id\`);
   });
   await sleep(20);
-});
+});`;
+  const SIXTEEN_CALLS = `
 for (const argument of [() => null, (tx) => [tx]]) await Promise.all(Array.from({ length: 8 }, () => append(argument)));`;
 
-  it.each(inEachAge(Object.keys(IN_TRANSACTION).map((library) => [library] as const)))(
+  it.each(inEachAge(Object.entries(IN_TRANSACTION)))(
     'loses no update through the %s %s, in a closure or an argument',
-    async (age, library) => {
+    async (age, library, inTransaction) => {
       const url = await newDatabase();
-      await run(age, url, program(library));
+      await run(age, url, program(library, inTransaction) + SIXTEEN_CALLS);
       expect(await stateIn(url)).toBe(`new${'+'.repeat(16)}`);
     },
   );
+
+  it.each(AGES)('makes a transaction of the %s postgres.js in an argument roll back', async (age) => {
+    const url = await newDatabase();
+    const setup = program('postgres.js', 'sql.begin((tx) => use(tx, (text) => tx.unsafe(text)))');
+    const printed = await run(age, url, `${setup}\nconsole.log(await append((tx) => [tx]).catch(String));`);
+    expect([printed.join(), await stateIn(url)]).toEqual([expect.stringContaining('must roll back'), 'new']);
+  });
 });
 
 it.each<[Age, string]>([
