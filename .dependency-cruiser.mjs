@@ -346,13 +346,6 @@ export default {
       to: { path: '^(apps/(sdk|cli)|libs/conformance|test|tools)/' },
     },
     {
-      name: 'response-schemas-on-demand',
-      comment: 'Routes import only the types of their schemas, so that a node starts without loading zod.',
-      severity: 'error',
-      from: { path: '^apps/server/', pathNot: ['[.-]schemas[.]ts$', '/openapi-document[.]ts$'] },
-      to: { path: ['^apps/server/.*[.-]schemas[.]ts$', ...npm('zod')], dependencyTypesNot: ['type-only'] },
-    },
-    {
       name: 'clients-never-import-server',
       comment:
         'cli, bench, demo and the fault tests reach a node by its wire or as a process. The file of a backup is a wire, too; what they have recorded they may have checked.',

@@ -2,16 +2,20 @@ import type { InstanceInfo } from './instance.js';
 import type { LockHold } from './operations/locks.js';
 import type { LockMode, WireQueueEntry } from './records.js';
 
-/** One page of a listing under `/v1/browse`. `total` counts the matches that the caller may read. */
-export type BrowsePage<Item> = { readonly total: number; readonly items: readonly Item[] };
+/** One page of a listing under `/v1/browse`. */
+export type BrowsePage<Item> = {
+  /** The matches that the caller may read. */
+  readonly total: number;
+  readonly items: readonly Item[];
+};
 
 export type QueueEntrySummary = Pick<WireQueueEntry, 'ttlMs' | 'holdId' | 'remainingMs'> & {
   readonly lease: string;
-  /** Without labels once its session has ended. */
+  /** The process behind the lease, as its client describes it. Without labels once its session has ended. */
   readonly instance: InstanceInfo | null;
-  /** The start of the owner's JSON text, or of a candidate's value. */
+  /** The first 512 bytes of the owner's JSON text, or of a candidate's value. */
   readonly owner: string | null;
-  /** Of the lease; null without authentication. */
+  /** The identity that granted the lease; null without authentication. */
   readonly identity: string | null;
   readonly mode: LockMode;
   readonly weight: number;
@@ -34,7 +38,9 @@ export type QueueSummary = {
 };
 
 export type HoldSummary = Pick<QueueEntrySummary, 'lease' | 'instance' | 'owner' | 'fencingToken' | 'ttlMs'> & {
+  /** @asType number */
   readonly acquiredAtMs: number;
+  /** @asType number */
   readonly endedAtMs: number;
   readonly endReason: NonNullable<LockHold['endReason']>;
 };
@@ -51,10 +57,12 @@ export type QueueDetail = QueueSummary & {
 export type SettingSummary = {
   /** `<namespace>/<key>` */
   readonly path: string;
-  /** The start of the value's text, or the mask of a secret. Null if the setting is deleted. */
+  /** The first 512 bytes of the value's text, or the mask of a secret. Null if the setting is deleted. */
   readonly preview: string | null;
   readonly secret: boolean;
+  /** That of this version. */
   readonly revision: number;
+  /** @asType number */
   readonly updatedAtMs: number;
   readonly author: string;
   readonly comment: string;
@@ -64,14 +72,17 @@ export type SettingSummary = {
 };
 
 export type SettingTreeEntry = {
+  /** `<namespace>/<key>` */
   readonly path: string;
   /** The settings in a folder; null if the entry is itself a setting. */
   readonly count: number | null;
 };
 
 export type SessionSummary = {
+  /** @pattern ^[0-9a-f]{16}$ */
   readonly id: string;
   readonly instance: InstanceInfo | null;
+  /** The identity that granted the lease; null without authentication. */
   readonly identity: string | null;
   readonly ttlMs: number;
   readonly keyCount: number;
@@ -82,21 +93,26 @@ export type SessionSummary = {
 /** Latencies are null for an interval without a measurement. */
 export type ActivitySample = {
   readonly atMs: number;
+  /** @asType number */
   readonly writesPerSecond: number;
+  /** @asType number */
   readonly grantsPerSecond: number;
-  /** From proposal to apply, on the leader. */
+  /** From proposal to apply, on the leader. @asType number */
   readonly commitMeanMs: number | null;
+  /** @asType number */
   readonly commitMaxMs: number | null;
+  /** @asType number */
   readonly diskMeanMs: number | null;
-  /** How many measurements each mean has. */
+  /** The measurements in `commitMeanMs`. */
   readonly commitCount?: number;
+  /** The measurements in `diskMeanMs`. */
   readonly diskCount?: number;
 };
 
 /** `nodeId` took the samples: the leader if it can be asked, otherwise the answering node. */
 export type ActivityResult = {
   readonly nodeId: string;
-  /** The wall clock of that node, which is the leader if there is one. */
+  /** The wall clock of that node, which is the leader if there is one. @asType number */
   readonly nowMs: number;
   readonly samples: readonly ActivitySample[];
 };
@@ -106,7 +122,7 @@ export type SyncedKey = {
   readonly key: string;
   readonly fileName: string;
   readonly state: 'synced' | 'edited' | 'deleted';
-  /** The start of the file's value, with masks for secrets. Null if it is the stored one. */
+  /** The first 512 bytes of the file's value, with masks for secrets. Null if it is the stored one. */
   readonly filePreview: string | null;
   /** The version of this key that has the file's value. Null if it is the stored one, or a field of another key. */
   readonly fileRevision: number | null;

@@ -48,7 +48,11 @@ export type ConfigWarning = {
 export type ConfigNote = { readonly code: string; readonly keys: readonly string[]; readonly message: string };
 
 /** Each is absent if there are none. */
-export type Warned = { readonly warnings?: readonly ConfigWarning[]; readonly notes?: readonly ConfigNote[] };
+export type Warned = {
+  readonly warnings?: readonly ConfigWarning[];
+  /** What a write of settings did that is worth knowing. `strict` ignores notes. */
+  readonly notes?: readonly ConfigNote[];
+};
 
 export const warned = (warnings: readonly ConfigWarning[] = [], notes: readonly ConfigNote[] = []): Warned => ({
   ...(warnings.length > 0 && { warnings }),

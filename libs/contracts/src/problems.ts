@@ -21,6 +21,7 @@ export type Problem = {
 
 export type ProblemList = {
   readonly problems: readonly Problem[];
+  /** If false, there may be further problems. */
   readonly complete: boolean;
   /** Why the list is incomplete. */
   readonly gaps: readonly string[];

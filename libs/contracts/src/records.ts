@@ -7,7 +7,9 @@ export type WireRecord = {
   readonly key: string;
   readonly value: Uint8Array;
   readonly createRevision: number;
+  /** The revision of the last write, and the ETag over HTTP. */
   readonly modRevision: number;
+  /** The number of writes since the key was created. */
   readonly version: number;
   /** Lease id (16 hex digits), or null. */
   readonly lease: string | null;
@@ -25,7 +27,7 @@ export type LockMode = 'exclusive' | 'shared' | 'semaphore';
 
 export type WireQueueEntry = {
   readonly lease: string;
-  /** The process behind the lease; null if it has not registered one. Absent late in a very large response. */
+  /** The process behind the lease, unverified; null if it has not registered one. Absent late in a very large response. */
   readonly instance?: InstanceInfo | null;
   /** JSON given at acquire; null when there was none. */
   readonly owner: unknown;
@@ -45,6 +47,7 @@ export type WireQueueEntry = {
 };
 
 export type WireHolder = WireQueueEntry & {
+  /** How long it has been held. */
   readonly sinceMs: number;
   /** The lease expired `sinceMs` ago. The entry keeps others out until `lockDelayMs` has passed. */
   readonly delayed?: true;

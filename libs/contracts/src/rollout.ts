@@ -5,7 +5,7 @@ import type { ConfigWarning } from './plan.js';
 export type RolloutStage = number | `${number}%`;
 
 export type RolloutPlan = {
-  /** Empty: commit the change as soon as every instance has accepted it. */
+  /** How many instances use the change at each stage: a count or a percentage. Empty: store it once all have accepted it. */
   readonly stages: readonly RolloutStage[];
   /** How long each stage must stay healthy. Default: one minute. */
   readonly bakeMs?: number;
@@ -63,7 +63,7 @@ export type RolloutSummary = Required<Omit<RolloutPlan, 'ifRunning'>> & {
   readonly keyCount: number;
   readonly author: string;
   readonly comment: string;
-  /** Times are from the leader's wall clock. */
+  /** By the leader's wall clock, like the other times. */
   readonly startedAtMs: number;
   /** When the present phase began, or the roll-out ended. A new leader starts a bake again. */
   readonly phaseSinceMs: number;

@@ -11,6 +11,7 @@ import { withSections } from './generated/markdown.js';
 import { settingsReference } from './generated/node-settings.js';
 import { identityTable, LOAD_LIMITS } from './generated/overload.js';
 import { headline, performanceSections } from './generated/performance.js';
+import { responseSchemas } from './generated/response-schemas.js';
 
 /** The sections of each page, by the name in their marker. */
 const PAGES: Readonly<Record<string, () => Record<string, string>>> = {
@@ -37,6 +38,12 @@ describe.each(Object.entries(PAGES))('%s', (page, sections) => {
     expect(text).not.toContain('{{');
   });
 });
+
+it('has the schemas that the types of responses give; if not, run `npm run docs:reference`', async () => {
+  await expect(responseSchemas()).toMatchFileSnapshot(
+    join(ROOT, 'apps/server/src/features/docs/response-schemas.json'),
+  );
+}, 120_000);
 
 describe('the generator', () => {
   it('refuses a node setting without a description', () => {

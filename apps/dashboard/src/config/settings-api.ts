@@ -1,14 +1,13 @@
 import type { ChangeContext, ConfigNote, ConfigWarning } from '@latchkey/contracts';
 import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
-import type * as z from 'zod';
-import type { GetSettingHistoryResponse, SettingVersion } from '../../../server/src/api/responses/config.schemas.js';
+import type { ConfigSchemas } from '../../../server/src/api/responses/config.schemas.js';
 import { POLL_MS, useAuth } from '../api/queries.js';
 import { request } from '../api/request.js';
 
 /** A deletion has no `value`. */
-export type Version = z.output<typeof SettingVersion>;
+export type Version = ConfigSchemas['SettingVersion'];
 /** Oldest first. */
-export type History = z.output<typeof GetSettingHistoryResponse>;
+export type History = ConfigSchemas['GetSettingHistoryResponse'];
 
 export type Written = {
   readonly revision: number;

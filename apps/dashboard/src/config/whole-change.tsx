@@ -3,8 +3,7 @@ import type { ConfigNote } from '@latchkey/contracts';
 import { Text } from '@mantine/core';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
-import type * as z from 'zod';
-import type { Diff } from '../../../server/src/api/responses/config.schemas.js';
+import type { ConfigSchemas } from '../../../server/src/api/responses/config.schemas.js';
 import { request } from '../api/request.js';
 import { Notice } from '../components/tones.js';
 import { counted } from '../format.js';
@@ -12,7 +11,7 @@ import { namespaceOf, routeOf } from './settings-api.js';
 
 const MAX_NAMED = 20;
 
-export type Plan = z.output<typeof Diff>;
+export type Plan = ConfigSchemas['Diff'];
 
 export const undoAll = (path: string, revision: number, options: object): Promise<Plan> =>
   request(`${routeOf(path)}/-/undo`, { method: 'POST', body: JSON.stringify({ ...options, revision, all: true }) });

@@ -1,7 +1,6 @@
 import type { ConfigNote, ConfigWarning } from '@latchkey/contracts';
-import type * as z from 'zod';
-import type { ImportNamespaceResponse } from '../../../server/src/api/responses/config.schemas.js';
-import type { KeyList } from '../../../server/src/api/responses/kv.schemas.js';
+import type { ConfigSchemas } from '../../../server/src/api/responses/config.schemas.js';
+import type { KvSchemas } from '../../../server/src/api/responses/kv.schemas.js';
 import { request } from '../api/request.js';
 import { namespaceRoute, textOf } from '../config/settings-api.js';
 import type { Edit } from './edit.js';
@@ -31,7 +30,7 @@ export type ImportPlan = {
   readonly notes: readonly ConfigNote[];
 };
 
-type Imported = z.output<typeof ImportNamespaceResponse>;
+type Imported = ConfigSchemas['ImportNamespaceResponse'];
 
 const postImport = (namespace: string, fields: object): Promise<Imported> =>
   request(`${namespaceRoute(namespace)}/-/import`, { method: 'POST', body: JSON.stringify(fields) });
@@ -91,7 +90,7 @@ async function revisionsOf(namespace: string): Promise<{ asOf: number; revisions
   for (let from: string | null = prefix; from !== null;) {
     // "0" follows "/".
     const range: object = { op: 'range', from, to: `config/${namespace}0`, limit: KEYS_PER_PAGE, keysOnly: true };
-    const { responses } = await request<{ responses: [z.output<typeof KeyList>] }>('txn', {
+    const { responses } = await request<{ responses: [KvSchemas['KeyList']] }>('txn', {
       method: 'POST',
       body: JSON.stringify({ success: [range] }),
     });

@@ -1,11 +1,6 @@
 import type { SchemaViolation } from '@latchkey/contracts';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
-import type * as z from 'zod';
-import type {
-  ListSchemasResponse,
-  ListSettingsResponse,
-  SettingEntry,
-} from '../../../server/src/api/responses/config.schemas.js';
+import type { ConfigSchemas } from '../../../server/src/api/responses/config.schemas.js';
 import { LIVE, POLL_MS, useAuth, useLive } from '../api/queries.js';
 import { hasCode, request } from '../api/request.js';
 import { namespaceRoute, textOf } from '../config/settings-api.js';
@@ -15,8 +10,8 @@ import type { Stored } from './edit.js';
 const CHARACTERS_PER_POLL = 250_000;
 const CHARACTERS_PER_ENTRY = 150;
 
-export type Entry = z.output<typeof SettingEntry>;
-export type Schemas = z.output<typeof ListSchemasResponse>;
+export type Entry = ConfigSchemas['SettingEntry'];
+export type Schemas = ConfigSchemas['ListSchemasResponse'];
 
 /** The settings under `prefix`. With `more`, only those up to `lastKey`. */
 export type Settings = {
@@ -33,7 +28,7 @@ export function useSettings(namespace: string, prefix: string, enabled: boolean 
     enabled,
     queryKey: [LIVE, 'settings', namespace, prefix],
     queryFn: async (): Promise<Settings> => {
-      const list = await request<z.output<typeof ListSettingsResponse>>(namespaceRoute(namespace), {
+      const list = await request<ConfigSchemas['ListSettingsResponse']>(namespaceRoute(namespace), {
         query: { prefix },
       });
       const { revision, more, entries } = list;
@@ -69,7 +64,7 @@ export function lookUp({ entries, revision, prefix, more, lastKey }: Settings, k
 
 /** A listing, because a read of one key would answer an absent setting with an error. */
 export async function fetchStored(namespace: string, key: string): Promise<Stored> {
-  const { revision, entries } = await request<z.output<typeof ListSettingsResponse>>(namespaceRoute(namespace), {
+  const { revision, entries } = await request<ConfigSchemas['ListSettingsResponse']>(namespaceRoute(namespace), {
     query: { prefix: key },
   });
   return entries[0]?.key === key ? storedOf(entries[0], revision) : absentAt(revision);

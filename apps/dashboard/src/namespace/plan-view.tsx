@@ -2,8 +2,7 @@ import type { InstanceVerdict } from '@latchkey/contracts';
 import { Button, Group, Loader, Stack, Text } from '@mantine/core';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
-import type * as z from 'zod';
-import type { Plan as PlanResponse } from '../../../server/src/api/responses/config.schemas.js';
+import type { ConfigSchemas } from '../../../server/src/api/responses/config.schemas.js';
 import { queryClient } from '../api/queries.js';
 import { Paged } from '../components/listing.js';
 import { Panel } from '../components/panel.js';
@@ -25,7 +24,7 @@ const VERDICTS = [
   ['unaffected', 'plain', 'not affected'],
 ] as const;
 
-export type ConfigPlan = z.output<typeof PlanResponse>;
+export type ConfigPlan = ConfigSchemas['Plan'];
 export type Plan = Pick<ConfigPlan, 'warnings' | 'notes' | 'instances' | 'accepted'>;
 
 /** Asks once for each `subject`, not at every poll, because a plan runs the validators of all instances. */

@@ -1,7 +1,6 @@
 import type { ReaderStatus, ResultOf, RolloutSummary } from '@latchkey/contracts';
 import { useQuery, type UseQueryResult } from '@tanstack/react-query';
-import type * as z from 'zod';
-import type { RolloutStatus } from '../../../server/src/api/responses/rollouts.schemas.js';
+import type { RolloutSchemas } from '../../../server/src/api/responses/rollouts.schemas.js';
 import { POLL_MS, pollMsOfList, useLive } from '../api/queries.js';
 import { request } from '../api/request.js';
 import { namespaceRoute } from '../config/settings-api.js';
@@ -30,7 +29,7 @@ export function useRollouts(namespace?: string): UseQueryResult<Rollouts> {
   return useLive('rollouts', { namespace }, { pollMs });
 }
 
-type Status = z.output<typeof RolloutStatus>;
+type Status = RolloutSchemas['RolloutStatus'];
 
 /** Read once: a write to one of its keys would end the roll-out. */
 export function useCandidate(

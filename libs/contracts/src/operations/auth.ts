@@ -30,11 +30,14 @@ export type TokenInfo = {
   readonly identity: string;
   readonly roles: readonly string[];
   readonly createdAtMs: number;
+  /** Milliseconds since 1970; null if it does not expire. */
   readonly expiresAtMs: number | null;
 };
 
-/** The only response that contains the token itself. */
-export type IssuedToken = TokenInfo & { readonly token: string };
+export type IssuedToken = TokenInfo & {
+  /** The bearer token. It is returned only once. */
+  readonly token: string;
+};
 
 export type CertificateMapping = {
   readonly subject: string;
@@ -49,6 +52,7 @@ export type AuthInfo = {
   readonly admin?: boolean;
   readonly roles?: readonly string[];
   readonly grants?: readonly Grant[];
+  /** Milliseconds since 1970; null if it does not expire. */
   readonly expiresAtMs?: number | null;
 };
 

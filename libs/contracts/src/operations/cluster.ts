@@ -23,7 +23,7 @@ export type StatusResult = {
   readonly clusterVersion?: number;
   /** The newest cluster version that this node's build supports. */
   readonly supportedClusterVersion?: number;
-  /** Members that keep the cluster from reaching it: older builds, held back, or not connected. */
+  /** Members that hold the cluster version back: older builds, capped, or not connected. */
   readonly laggingMembers?: readonly string[];
   readonly quota?: {
     /** `warning` from 80 % of the quota on. */
@@ -33,7 +33,12 @@ export type StatusResult = {
     readonly dataBytes: number;
     readonly keyCount: number;
   };
-  /** Unsafe settings of this node, which it also logs. Empty if there are none. */
+  /**
+   * Unsafe settings of this node, which it also logs. `NO_AUTHENTICATION`: it listens beyond loopback with authentication off.
+   * `CERTIFICATE_EXPIRING`: a certificate or CA that it uses expires soon. Also `TLS_FILES_REFUSED`, `STORE_FAILING`, `STORE_CORRUPT`,
+   * `CLUSTER_VERSION_TOO_LOW`, `STORE_BLOATED`, `DATABASE_SLOW`, `DURABILITY_WAIVED`, `STATE_DIFFERS`, `SECRETS_UNREADABLE`,
+   * `ENCRYPTION_KEYS_DIFFER` and `SECRET_FILE_LOST`. More codes may be added.
+   */
   readonly warnings?: readonly { readonly code: string; readonly message: string }[];
   /** Present only with `LATCHKEY_STANDBY`. */
   readonly standby?: StandbyStatus;
@@ -49,6 +54,7 @@ export type StandbyStatus = {
     readonly versionCount: number;
     readonly byteCount: number;
     readonly roundTripMs: number;
+    /** @asType number */
     readonly ratio: number;
   };
 };
@@ -102,9 +108,11 @@ export const SLOW_WRITE_MS = 100;
 /** A node's log writes of the last five minutes. */
 export type DiskLatency = {
   readonly writes: number;
-  /** Writes that took longer than `SLOW_WRITE_MS`. */
+  /** Writes that took longer than 100 ms. */
   readonly slowWrites: number;
+  /** @asType number */
   readonly meanMs: number;
+  /** @asType number */
   readonly maxMs: number;
 };
 
@@ -128,8 +136,9 @@ export type MemberHealth<Status = StatusResult> = Member & {
   readonly version: string | null;
   /** Committed log entries that the member lacks; null if unknown. */
   readonly lagEntries: number | null;
+  /** @asType number */
   readonly roundTripMs: number | null;
-  /** The member's wall clock minus that of the responding node, accurate to half of `roundTripMs`. */
+  /** The member's wall clock minus that of the responding node, accurate to half of `roundTripMs`. @asType number */
   readonly clockOffsetMs: number | null;
   readonly report: NodeReport<Status> | null;
 };

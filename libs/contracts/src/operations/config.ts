@@ -75,8 +75,9 @@ export type ConfigDiffResult = Warned & {
   readonly changes: readonly WireDifference[];
   /** Of the roll-out that was started for the changes. Absent if there is nothing to change. */
   readonly rolloutId?: number;
-  /** Only with `check`: every instance that reads the namespace, and whether the change would pass. */
+  /** Only with `check`: every instance that reads the namespace. */
   readonly instances?: readonly InstanceVerdict[];
+  /** Only with `check`: no instance rejects the change or stays silent and, with `strict`, there is no warning. */
   readonly accepted?: boolean;
 };
 
@@ -98,12 +99,16 @@ type EncryptionKeyUse = {
   readonly loaded: boolean;
   /** Settings whose current value is encrypted with it. */
   readonly current: number;
-  /** Past versions in the settings' history that are. */
+  /** Past versions that are encrypted with it. */
   readonly history: number;
 };
 
 type InNamespace = { readonly namespace: string };
-type HistoryCut = Pick<Warned, 'notes'> & { readonly revision: number; readonly purged: number };
+type HistoryCut = Pick<Warned, 'notes'> & {
+  readonly revision: number;
+  /** The number of versions removed. */
+  readonly purged: number;
+};
 
 /** Sets or deletes one setting. */
 type SetRequest = InNamespace &
@@ -341,6 +346,11 @@ export const CONFIG_OPERATIONS = {
    */
   secretReencrypt: sessionWrite<
     NoFields,
-    { readonly reencrypted: number; readonly more: boolean; readonly skipped: readonly string[] }
+    {
+      readonly reencrypted: number;
+      /** Secrets are left: repeat the request. */
+      readonly more: boolean;
+      readonly skipped: readonly string[];
+    }
   >({}),
 };

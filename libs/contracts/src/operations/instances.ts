@@ -12,10 +12,14 @@ export const INSTANCE_OPERATIONS = {
     { readonly lease: string; readonly instance: InstanceInfo },
     { readonly revision: number }
   >({ lease: checkLeaseId, instance: checkInstance }),
-  /** In the order of their leases, beginning above `after`. `more`: there is a further page. */
+  /** In the order of their leases, beginning above `after`. */
   instanceList: read<
     { readonly after?: string; readonly limit?: number },
-    { readonly instances: readonly ListedInstance[]; readonly more: boolean }
+    {
+      readonly instances: readonly ListedInstance[];
+      /** There is a further page: pass the last `lease` as `after`. */
+      readonly more: boolean;
+    }
   >({
     after: optional(checkLeaseId),
     limit: optional((value, field) => checkInteger(value, field, { min: 1, max: MAX_LISTED_INSTANCES })),

@@ -7,12 +7,16 @@ const TTLS_MS = { min: MIN_LEASE_TTL_MS, max: MAX_LEASE_TTL_MS };
 
 export type LeaseResult = {
   readonly revision: number;
+  /** @pattern ^[0-9a-f]{16}$ */
   readonly id: string;
   readonly ttlMs: number;
   readonly remainingMs: number;
 };
 
-type OfLease = { readonly id: string };
+type OfLease = {
+  /** @pattern ^[0-9a-f]{16}$ */
+  readonly id: string;
+};
 /** As in `WireQueueEntry`. */
 type WithInstance = { readonly instance?: InstanceInfo | null };
 
@@ -25,10 +29,12 @@ export const LEASE_OPERATIONS = {
   leaseRevoke: idempotentWrite<OfLease, { readonly revision: number }>({ id: checkLeaseId }),
   /** Lets a lease that its client has lost expire now. Unlike a revocation, this starts lock delays. */
   leaseAbandon: idempotentWrite<OfLease, { readonly revision: number }>({ id: checkLeaseId }),
-  /** `lost`: the tokens of `holding` that the lease does not hold. */
   leaseKeepAlive: idempotentWrite<
     OfLease & { readonly holding?: readonly number[] },
-    LeaseResult & { readonly lost?: readonly number[] }
+    LeaseResult & {
+      /** The tokens of `holding` that the lease does not hold. */
+      readonly lost?: readonly number[];
+    }
   >({
     id: checkLeaseId,
     holding: optional((value, field) => checkFencingTokens(value, field, MAX_KEEPALIVE_TOKENS)),

@@ -12,6 +12,7 @@ type InQueue = { readonly space: WireQueueSpace; readonly name: string };
 
 /** One period in which a lock was held. Times are the leader's wall clock, in ms since 1970. */
 export type LockHold = WireQueueEntry & {
+  /** Milliseconds since 1970. */
   readonly acquiredAtMs: number;
   /** This and `endReason` are null while the lock is still held. */
   readonly endedAtMs: number | null;

@@ -92,7 +92,7 @@ export const ROLLOUT_OPERATIONS = {
       readonly changes: readonly WireSettingWrite[];
       readonly rollout: RolloutPlan;
     },
-    AtRevision & Warned & { readonly id: number }
+    AtRevision & Warned & Pick<RolloutSummary, 'id'>
   >({
     namespace: checkNamespace,
     changes: (value, field, request, limits) => {

@@ -1,47 +1,36 @@
-import type * as z from 'zod';
-import * as auth from './auth.schemas.js';
-import * as cluster from './cluster.schemas.js';
-import * as config from './config.schemas.js';
-import * as browse from './browse.schemas.js';
-import * as elections from './elections.schemas.js';
-import * as instances from './instances.schemas.js';
 import type { LazyItems } from '../../json/json-chunks.js';
-import * as kv from './kv.schemas.js';
-import * as leases from './leases.schemas.js';
-import * as locks from './locks.schemas.js';
-import * as problems from './problems.schemas.js';
-import * as rollouts from './rollouts.schemas.js';
-import { ApiError, Deleted, SettingWarning, Written } from './shared-schemas.js';
+import type { AuthSchemas } from './auth.schemas.js';
+import type { BrowseSchemas } from './browse.schemas.js';
+import type { ClusterSchemas } from './cluster.schemas.js';
+import type { ConfigSchemas } from './config.schemas.js';
+import type { KvSchemas } from './kv.schemas.js';
+import type { LockSchemas } from './locks.schemas.js';
+import type { RolloutSchemas } from './rollouts.schemas.js';
+import type { SharedSchemas } from './shared.schemas.js';
 
 /**
- * The document's components, apart from the DTOs. The name of each export of a `*.schemas.ts` is a type name in generated
- * clients: never rename one. Routes import only types from here, so a node loads zod when the document is first requested.
+ * The components of the OpenAPI document, apart from the DTOs. Each name is a type name in generated clients: never rename one.
+ *
+ * `npm run docs:reference` derives their JSON Schemas from these types, and takes the comments as descriptions. A `number` is an
+ * integer unless its field has the tag `@asType number`. The tags `@format` and `@pattern` describe a string, and
+ * `@openEnum` lists its choices only in the description.
  */
-export const API_SCHEMAS = {
-  ApiError,
-  Deleted,
-  SettingWarning,
-  Written,
-  ...auth,
-  ...browse,
-  ...cluster,
-  ...config,
-  ...elections,
-  ...instances,
-  ...kv,
-  ...leases,
-  ...locks,
-  ...problems,
-  ...rollouts,
-};
+export type ApiSchemas = SharedSchemas &
+  AuthSchemas &
+  BrowseSchemas &
+  ClusterSchemas &
+  ConfigSchemas &
+  KvSchemas &
+  LockSchemas &
+  RolloutSchemas;
 
-export type SchemaName = keyof typeof API_SCHEMAS;
+export type SchemaName = keyof ApiSchemas;
 
 /** A value that is written as the JSON of this schema. */
-export type Json<Name extends SchemaName> = Writable<z.output<(typeof API_SCHEMAS)[Name]>>;
+export type Json<Name extends SchemaName> = Writable<ApiSchemas[Name]>;
 
 type Writable<Value> = Value extends readonly (infer Item)[]
   ? readonly Writable<Item>[] | LazyItems<Writable<Item>>
   : Value extends object
-    ? { readonly [Field in keyof Value]: Writable<Value[Field]> }
+    ? { readonly [Field in keyof Value]: Writable<Value[Field]> | (undefined extends Value[Field] ? undefined : never) }
     : Value;

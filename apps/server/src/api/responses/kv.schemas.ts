@@ -1,51 +1,66 @@
-import * as z from 'zod';
-import { Deleted, leaseId, more, revision, VERSION_FIELDS, Written } from './shared-schemas.js';
+// Values are bytes in `@latchkey/contracts`, and text or base64 over HTTP.
+import type { ResultOf } from '@latchkey/contracts';
+import type { Deleted, VersionFields, Written } from './shared.schemas.js';
 
-const text = z.string().optional();
-const BYTES_FIELDS = { value: text, valueBase64: text.describe('In place of `value`, for bytes that are not UTF-8.') };
-const RANGE_FIELDS = { key: text, prefix: text, from: text, to: text.describe('Exclusive.') };
-export const KeyRange = z.object(RANGE_FIELDS).describe('A `key`, a `prefix`, or `from` and `to`.');
-const IN_RANGE = { ...RANGE_FIELDS, range: KeyRange.optional() };
-const WRITE_OPTIONS = { ifRevision: z.int().optional(), previous: z.boolean().optional() };
+type Entry = {
+  readonly key: string;
+  readonly value?: string;
+  /** In place of `value`, for bytes that are not UTF-8. */
+  readonly valueBase64?: string;
+};
+type KeyRecord = Entry & VersionFields;
+type KeyList = {
+  readonly revision: number;
+  readonly count: number;
+  readonly more: boolean;
+  readonly records: readonly KeyRecord[];
+};
 
-export const KeyRecord = z.object({ key: z.string(), ...BYTES_FIELDS, ...VERSION_FIELDS });
-export const KeyList = z.object({ revision, count: z.int(), more, records: z.array(KeyRecord) });
-export const CompactResponse = z.object({ revision, compactRevision: z.int() });
+/** A `key`, a `prefix`, or `from` and `to`. */
+type KeyRange = {
+  readonly key?: string;
+  readonly prefix?: string;
+  readonly from?: string;
+  /** Exclusive. */
+  readonly to?: string;
+};
+type InRange = KeyRange & { readonly range?: KeyRange };
+type WriteOptions = { readonly ifRevision?: number; readonly previous?: boolean };
 
-export const KeyEvent = z.discriminatedUnion('type', [
-  KeyRecord.extend({ type: z.literal('put'), revision }),
-  z.object({ type: z.literal('delete'), revision, key: z.string() }),
-]);
+type TxnComparison = InRange & {
+  readonly target: 'version' | 'createRevision' | 'modRevision' | 'value' | 'lease';
+  readonly result: 'equal' | 'notEqual' | 'greater' | 'less';
+  readonly operand?: number | string | null;
+  readonly operandBase64?: string;
+};
+type TxnOperation =
+  | ({ readonly op: 'put'; readonly lease?: string } & Entry & WriteOptions)
+  | ({ readonly op: 'delete' } & InRange & WriteOptions)
+  | ({ readonly op: 'range'; readonly limit?: number; readonly keysOnly?: boolean } & InRange)
+  | {
+      readonly op: 'txn';
+      readonly compare?: readonly TxnComparison[];
+      readonly success?: readonly TxnOperation[];
+      readonly failure?: readonly TxnOperation[];
+    };
 
-export const TxnComparison = z.object({
-  ...IN_RANGE,
-  target: z.enum(['version', 'createRevision', 'modRevision', 'value', 'lease']),
-  result: z.enum(['equal', 'notEqual', 'greater', 'less']),
-  operand: z.union([z.int(), z.string().nullable()]).optional(),
-  operandBase64: text,
-});
+type TxnResult = { readonly revision: number; readonly succeeded: boolean; readonly responses: readonly TxnResponse[] };
+type TxnResponse =
+  | ({ readonly op: 'put'; readonly previous?: KeyRecord | null } & Written)
+  | ({ readonly op: 'delete'; readonly previous?: readonly KeyRecord[] } & Deleted)
+  | ({ readonly op: 'range' } & KeyList)
+  | ({ readonly op: 'txn' } & TxnResult);
 
-const branch = z.lazy(() => z.array(TxnOperation)).optional();
-export const TxnOperation: z.ZodType = z.discriminatedUnion('op', [
-  z.object({ op: z.literal('put'), key: z.string(), ...BYTES_FIELDS, lease: leaseId.optional(), ...WRITE_OPTIONS }),
-  z.object({ op: z.literal('delete'), ...IN_RANGE, ...WRITE_OPTIONS }),
-  z.object({ op: z.literal('range'), ...IN_RANGE, limit: z.int().optional(), keysOnly: z.boolean().optional() }),
-  z.object({ op: z.literal('txn'), compare: z.array(TxnComparison).optional(), success: branch, failure: branch }),
-]);
-
-const FLAT_RESPONSES = [
-  Written.extend({ op: z.literal('put'), previous: z.object(KeyRecord.shape).nullish() }),
-  Deleted.extend({ op: z.literal('delete'), previous: z.array(KeyRecord).optional() }),
-  KeyList.extend({ op: z.literal('range') }),
-] as const;
-type Response =
-  | z.output<(typeof FLAT_RESPONSES)[number]>
-  | { op: 'txn'; revision: number; succeeded: boolean; responses: Response[] };
-
-/** A new schema for each use: one that is shared within a cycle would need a name. */
-const responses = (): z.ZodType<Response[]> => z.lazy(() => z.array(TxnResponse));
-export const TxnResult = z.object({ revision, succeeded: z.boolean(), responses: responses() });
-export const TxnResponse: z.ZodType<Response> = z.discriminatedUnion('op', [
-  ...FLAT_RESPONSES,
-  TxnResult.extend({ op: z.literal('txn'), responses: responses() }),
-]);
+export type KvSchemas = {
+  KeyRange: KeyRange;
+  KeyRecord: KeyRecord;
+  KeyList: KeyList;
+  KeyEvent:
+    | ({ readonly type: 'put'; readonly revision: number } & KeyRecord)
+    | { readonly type: 'delete'; readonly revision: number; readonly key: string };
+  CompactResponse: ResultOf<'compact'>;
+  TxnComparison: TxnComparison;
+  TxnOperation: TxnOperation;
+  TxnResult: TxnResult;
+  TxnResponse: TxnResponse;
+};

@@ -1,49 +1,40 @@
-import * as z from 'zod';
-import {
-  anyJson,
-  fencingToken,
-  HOLDING_FIELDS,
-  instance,
-  leaseId,
-  more,
-  remainingMs,
-  revision,
-  TIMED_FIELDS,
-  WAITING_FIELDS,
-} from './shared-schemas.js';
+import type {
+  AcquireResult,
+  LeaseResult,
+  LockHold,
+  ResultOf,
+  WireHolder,
+  WireLock,
+  WireQueueEntry,
+  WireWaiter,
+} from '@latchkey/contracts';
+import type { JsonValueFields } from './shared.schemas.js';
 
-const name = z.string();
-const QueueEntry = z.object({
-  lease: leaseId,
-  instance: instance.optional(),
-  owner: anyJson,
-  mode: z.enum(['exclusive', 'shared', 'semaphore']),
-  caller: z.string().optional(),
-  weight: z.int().optional(),
-  lockDelayMs: z.int().optional(),
-  ...TIMED_FIELDS,
-  fencingToken,
-});
+type Candidate = Pick<WireQueueEntry, 'lease' | 'instance' | 'fencingToken'> & JsonValueFields;
+type Election = {
+  readonly name: string;
+  readonly leader: (Candidate & Pick<WireHolder, 'sinceMs'>) | null;
+  readonly candidates: readonly (Candidate & Pick<WireWaiter, 'position' | 'waitedMs'>)[];
+  readonly more?: boolean;
+};
 
-export const LockHolder = QueueEntry.extend({
-  ...HOLDING_FIELDS,
-  delayed: z.boolean().optional().describe('The lease has expired, and `lockDelayMs` has not passed yet.'),
-});
-export const LockWaiter = QueueEntry.extend(WAITING_FIELDS);
-export const Lock = z.object({
-  name,
-  limit: z.int().describe('The permits of a semaphore; otherwise 1.'),
-  holders: z.array(LockHolder),
-  queue: z.array(LockWaiter),
-  more: more.optional(),
-});
-export const LockHold = QueueEntry.extend({
-  acquiredAtMs: z.int().describe('Milliseconds since 1970.'),
-  endedAtMs: z.int().nullable(),
-  endReason: z.enum(['released', 'forced', 'expired', 'revoked', 'maxHoldMs']).nullable(),
-});
+export type LockSchemas = {
+  Lease: LeaseResult;
+  ListLeasesResponse: ResultOf<'leaseList'>;
+  GetLeaseResponse: ResultOf<'leaseInfo'>;
+  KeepLeaseAliveResponse: ResultOf<'leaseKeepAlive'>;
 
-export const Grant = z.object({ revision, fencingToken, remainingMs });
-export const ListLocksResponse = z.object({ locks: z.array(Lock), more: more.optional() });
-export const GetLockHistoryResponse = z.object({ name, holds: z.array(LockHold) });
-export const ForceReleaseLockResponse = z.object({ revision, released: z.boolean() });
+  Lock: WireLock;
+  LockHolder: WireHolder;
+  LockWaiter: WireWaiter;
+  LockHold: LockHold;
+  /** A lock or a leadership that was granted. */
+  Grant: AcquireResult;
+  ListLocksResponse: ResultOf<'lockList'>;
+  GetLockHistoryResponse: ResultOf<'lockHistory'>;
+  ForceReleaseLockResponse: ResultOf<'forceRelease'>;
+
+  Election: Election;
+  ListElectionsResponse: { readonly elections: readonly Election[]; readonly more?: boolean };
+  LeaderEvent: { readonly name: string; readonly revision: number; readonly leader: Candidate | null };
+};

@@ -1,10 +1,9 @@
 import type { INestApplication } from '@nestjs/common';
 import { DocumentBuilder, getSchemaPath, SwaggerModule, type OpenAPIObject } from '@nestjs/swagger';
-import * as z from 'zod';
 import { ERROR_TRAITS, type ErrorCode } from '@latchkey/contracts';
 import { VERSION } from '@latchkey/node-service';
 import type { Steps } from '@latchkey/scheduler';
-import { API_SCHEMAS } from '../../api/responses/api-schemas.js';
+import RESPONSE_SCHEMAS from './response-schemas.json' with { type: 'json' };
 
 type Operation = NonNullable<OpenAPIObject['paths'][string]['get']>;
 
@@ -70,8 +69,7 @@ export function* buildOpenApiDocument(app: INestApplication): Steps<OpenAPIObjec
       const operation = item[method];
       if (operation !== undefined) item[method] = withErrors(method === 'get' ? withEntityTag(operation) : operation);
     }
-  yield;
-  const schemas = { ...document.components?.schemas, ...componentSchemas() };
+  const schemas = { ...document.components?.schemas, ...(RESPONSE_SCHEMAS as Record<string, object>) };
   return { ...document, components: { ...document.components, schemas } };
 }
 
@@ -114,26 +112,4 @@ function withErrors(operation: Operation): Operation {
     responses[status] = { description, content, ...(code === 'TOO_MANY' ? { headers: RETRY_AFTER } : {}) };
   }
   return { ...operation, responses };
-}
-
-function componentSchemas(): Record<string, object> {
-  const registry = z.registry<{ id: string }>();
-  for (const [id, schema] of Object.entries(API_SCHEMAS)) registry.add(schema, { id });
-  const { schemas } = z.toJSONSchema(registry, {
-    target: 'openapi-3.0',
-    // Leaves objects open, so that a generated client accepts fields that a later release adds.
-    io: 'input',
-    uri: getSchemaPath,
-    override: ({ jsonSchema }) => {
-      // In OpenAPI 3.0, `nullable` does not extend an enumeration.
-      if (jsonSchema.nullable === true && jsonSchema.enum !== undefined)
-        jsonSchema.enum = [...new Set([...jsonSchema.enum, null])];
-      if (jsonSchema.type !== 'integer') return;
-      // Without a format, generators for typed languages choose 32 bits.
-      jsonSchema.format = 'int64';
-      delete jsonSchema.minimum;
-      delete jsonSchema.maximum;
-    },
-  });
-  return Object.fromEntries(Object.entries(schemas).map(([id, { $id: _uri, ...schema }]) => [id, schema]));
 }
