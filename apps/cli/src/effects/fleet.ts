@@ -1,4 +1,5 @@
-// Who reads some namespaces, and what those readers see before and after a change.
+// The fleet is the running instances that read some namespaces. A stack is those of them that merge the same list of layers.
+// This finds what they see before and after a change.
 import { keysAbove, MergedLayers, type LayerSetting } from '@latchkey/config/rules';
 import { LatchkeyError, SECRET_MASK, type ConfigDifference, type Latchkey, type ReaderStatus } from '@latchkey/sdk';
 

@@ -7,8 +7,13 @@ import type { ValidatorCache } from './validator-cache.js';
 /** `prefix` is within the namespace, and `schema` is JSON text as UTF-8 bytes. */
 export type PrefixSchema = { readonly prefix: string; readonly schema: string };
 
-/** Answers an import's questions about schemas. The node still validates what is written. */
+/**
+ * Lets an import consult the JSON Schemas of its namespace. A file does not say whether a map is one setting or a folder of
+ * settings, so the import asks what the schemas of that key expect. A schema covers every key that starts with its prefix.
+ * These answers only decide how the file is split: the node still validates what is written.
+ */
 export function namespaceSchemas(stored: readonly PrefixSchema[], cache: ValidatorCache): NamespaceSchemas {
+  // A schema's stance says whether it describes only objects (`wants`), objects among other types (`allows`), or none.
   const schemas = stored.map((each) => ({
     ...each,
     stance: objectStance(settingJson(Buffer.from(each.schema, 'latin1'))),

@@ -1,5 +1,7 @@
-import type { Contact } from '@latchkey/replica';
+import type { Clock, Contact, ProcessEntry, Roster } from '@latchkey/replica';
 import type { NodeFacts } from './node-facts.js';
+import type { PartLogger } from '../ports/loggers.js';
+import type { RandomSource } from '../ports/random.js';
 
 /** A standby is as ready as the process that it reaches, unless its `Stance` says otherwise. */
 export type Readiness = 'ofTarget' | 'offered' | { readonly problem: string };
@@ -49,3 +51,12 @@ export interface ElectionHost {
   /** Waiting cannot cure this error, so the process should exit. */
   fail(error: unknown): void;
 }
+
+export type ElectionParts = {
+  readonly self: Pick<ProcessEntry, 'name' | 'contact' | 'build'>;
+  readonly roster: Roster;
+  readonly host: ElectionHost;
+  readonly clock: Clock;
+  readonly random: Pick<RandomSource, 'uuid'>;
+  readonly logger: PartLogger;
+};

@@ -1,11 +1,9 @@
-import type { Clock, ProcessEntry, ProcessState, Roster, RosterView } from '@latchkey/replica';
+import type { ProcessEntry, ProcessState, RosterView } from '@latchkey/replica';
 import { messageOf } from '@latchkey/text';
 import { Listeners } from '../runtime/listeners.js';
 import { RESCUING } from '../cluster/store/rescue.js';
-import type { PartLogger } from '../ports/loggers.js';
-import type { RandomSource } from '../ports/random.js';
 import { whyKeyIsMissing } from '../cluster/encryption/key-agreement.js';
-import type { CandidateNode, ElectionHost, Route } from './election-host.js';
+import type { CandidateNode, ElectionParts, Route } from './election-host.js';
 import { CLAIM_PAUSE_MS, EAGER_BEAT_MS, HANDOVER_MS } from '../options/election-times.js';
 import { Heartbeat } from './heartbeat.js';
 import { LoginChecks } from './login-checks.js';
@@ -17,16 +15,7 @@ import type { KnownProcess, Standbys } from '../ports/standbys.js';
 import { isDamage, isTransient } from './store-errors.js';
 import { Succession } from './succession.js';
 
-export type ElectionParts = {
-  readonly self: Pick<ProcessEntry, 'name' | 'contact' | 'build'>;
-  readonly roster: Roster;
-  readonly host: ElectionHost;
-  readonly clock: Clock;
-  readonly random: Pick<RandomSource, 'uuid'>;
-  readonly logger: PartLogger;
-};
-
-/** The time from standing by to losing the claim. */
+/** One attempt of this process to serve, under an id of its own: from standing by to losing the claim. */
 type Candidacy = {
   readonly id: string;
   readonly node: CandidateNode;
@@ -42,8 +31,13 @@ const UNLISTED_OWNER = 'a process without LATCHKEY_STANDBY has claimed the datab
 const hasLoaded = ({ store }: Candidacy): boolean => store === 'sound' || store === 'corrupt';
 
 /**
- * Decides whether this process serves or stands by. Heartbeats say when to take over, and only the store's claim says
- * who serves, so a wrong guess costs a pause. See docs/internals/decisions/0041-standbys.md.
+ * Decides which of the processes that share one Postgres store serves. It is neither Raft's election nor an application's.
+ * - The claim is the store's record of the one process that may write: the owner. The others stand by, and forward to it.
+ * - The roster lists the processes. Each heartbeat renews this one's entry, and reads the others.
+ * - A link is a standby's connection to the owner. A stance is what a standby does about the claim: see `stanceOf`.
+ *
+ * Heartbeats say when to take over, and only the claim says who serves, so a wrong guess costs a pause. Call `start`; the
+ * host is then told where to route clients. See docs/internals/decisions/0041-standbys.md.
  */
 export class Election implements Standbys {
   private readonly cutOffs = new Listeners<string>();

@@ -1,3 +1,6 @@
+// An instance reports text, such as why its validator rejected a setting, and that text may quote anything that the instance
+// can read. The text's audience is a copy of the instance's grants to read: only a caller who has all of them sees the text.
+// Store `audienceOf` with the text, and check `needsOfAudience` before showing it.
 import type { ApplyContext } from '../apply/apply-context.js';
 import type { Actor } from '../auth/auth-state.js';
 import type { StoredGrant } from '../auth/command-types.js';
@@ -17,15 +20,18 @@ const EVERYTHING: readonly StoredGrant[] = [
   { permission: 'reveal', resource: 'config', name: '*' },
 ];
 
-/**
- * Computes the audience of text that the entry's sender reports, from the sender's grants. The namespaces of its
- * readers are included, because it may still hold values for which it has lost the grant.
- */
+/** The audience of text in the log entry that is being applied, whose sender has the session `leaseId`. */
 export function audienceOf(context: ApplyContext, leaseId: LeaseId, prefixes: readonly string[]): Audience {
   if (context.behaviour < SINCE.audiences) return null;
   return audienceFor(context.actor, context.state.readers.ofSession(leaseId), prefixes);
 }
 
+/**
+ * The audience of text from `actor`. Null, which stands for everything, without authentication, for an administrator, and if
+ * the grants are too large to store.
+ * @param readers its subscriptions to settings. Their namespaces count too, because it may still hold values for which it has lost the grant.
+ * @param prefixes further namespaces that it reads, as key prefixes
+ */
 export function audienceFor(
   actor: Actor | null,
   readers: Iterable<Reader>,
@@ -49,7 +55,10 @@ export function audienceFor(
   return audienceBytes(audience) > MAX_AUDIENCE_BYTES ? null : audience;
 }
 
-/** @param mayQuoteSecrets false for an SDK that withholds its messages once it has revealed a secret */
+/**
+ * The permissions that a caller needs to see text with this audience.
+ * @param mayQuoteSecrets false for an SDK that withholds its messages once it has revealed a secret
+ */
 export const needsOfAudience = (audience: Audience, mayQuoteSecrets: boolean): readonly Need[] =>
   (audience ?? EVERYTHING).flatMap((grant) => {
     const permission = grant.permission === 'reveal' && mayQuoteSecrets ? 'reveal' : 'read';

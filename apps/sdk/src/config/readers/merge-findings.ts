@@ -4,7 +4,15 @@ import { cutToBytes } from '@latchkey/text';
 import { folderOf, isWithin } from '../live/settings-object.js';
 import type { Findings } from './reader.js';
 
-/** One report for all live objects of an instance. A path is unused only if none of those that read it keeps it. */
+/**
+ * Merges what the live objects of one process have found about a proposed change of settings into the one report that it sends.
+ * A live object is the result of one `live()` call. Its findings are lists of paths:
+ * - `unused`: written by the change, but dropped by its validator. Such a path is reported only if no other live object keeps it.
+ * - `defaulted`: removed or invalid, so that it falls back to a default.
+ * - `declared`: known to its validator. With `wantsDeclared`, the node gets these to suggest one for a misspelt key.
+ *
+ * Each list is cut to the size limit of a report. `isCut` says that `unused` was.
+ */
 export function mergeFindings(
   all: readonly Findings[],
   wantsDeclared: boolean = false,

@@ -27,7 +27,14 @@ const SLOW_START_MS = 5_000;
  */
 const FATAL_AT_START = ['PERMISSION_DENIED', 'UNAUTHENTICATED', 'INVALID_ARGUMENT', 'TOO_LARGE'] as const;
 
-/** Finds the methods with `@LeaderOnly`, `@Partitioned`, `@CronOnce` or a decorator for settings, and starts them when the application is ready. */
+/**
+ * Finds the application's methods with `@LeaderOnly`, `@Partitioned`, `@CronOnce` or a decorator for settings, and runs them.
+ * "Explorer" is Nest's name for a provider that scans the others for decorators.
+ *
+ * A declaration is one such method on one provider. A task is the loop that calls it: a campaign in an election, a partition
+ * group, a cron job or a handler of changes. The core module calls `prepare`, which creates the tasks and checks that they can
+ * work, and later `start`, which runs them.
+ */
 @Injectable()
 export class LatchkeyExplorer {
   static readonly [EXPLORER]: true = true;
@@ -94,6 +101,7 @@ export class LatchkeyExplorer {
     }));
   }
 
+  /** Runs the declaration's task, unless it runs already. A cron job calls `announced` once it has tried to tell the cluster of itself. */
   private launch(declaration: Declaration, announced?: () => void): void {
     const { trigger, label, call } = declaration;
     const task = this.waiting.get(declaration);

@@ -1,3 +1,7 @@
+// The front is what listens on the client port of a process with standbys. The words of this folder:
+// - The target is the active process, to which a standby forwards. The link is the standby's standing connection to it.
+// - A visitor is a client connection that arrived while this process did not serve, and the lobby is the HTTP server for those.
+// - A tunnel carries one visitor's requests to the target.
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';

@@ -3,8 +3,12 @@ import { BASE_CLUSTER_VERSION, CURRENT_BEHAVIOUR } from '@latchkey/state-machine
 import type { NodeSettings } from '../../settings/settings.js';
 
 /**
- * The status at a new process that is ready, but cannot reach the active one. A deploy may wait for it, and a probe must not
- * cause a takeover. As at any standby, the role is the node's. No token can be checked, so it holds nothing of the store.
+ * The response to `GET /v1/status` of a standby that has just started and is unlinked: it has no connection to the active
+ * process, to which it would forward the request. That happens where a platform isolates a new deployment from the old one.
+ *
+ * The platform may wait for this response before it sends any client, and its probe must not cause a takeover, so the standby
+ * answers by itself. It cannot check a token, so all that would come from the store is a placeholder. The role is `leader`, as
+ * in a forwarded response, because it describes the node and not the process.
  */
 export function unlinkedStatus({ clusterId, nodeId }: NodeSettings): ReturnType<NodeStatus['status']> {
   return {

@@ -1,3 +1,5 @@
+// An instance is a running process of an application. A reader is one of its subscriptions to settings: one `live()` call, which
+// reports to the cluster whether it has accepted them. (A parameter named `reader` is often a `StateReader` instead: the node's state.)
 import type { ReaderStatus, RequestOf, ResultOf } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { eachInSteps, sortInSteps, type Steps } from '@latchkey/scheduler';

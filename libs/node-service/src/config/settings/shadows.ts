@@ -1,4 +1,5 @@
-// Finds the written values that services would not see in full.
+// Finds the written values that services would not see in full. Such a value is shadowed: a key below it, or a later layer,
+// overrides a part of it.
 import type { Steps } from '@latchkey/scheduler';
 import {
   ChangedNames,

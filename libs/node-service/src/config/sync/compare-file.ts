@@ -1,3 +1,8 @@
+// A sync makes a namespace match a file, and keeps what people have changed by hand since. The words of this folder:
+// - A source is one synced folder. Its claim on a key records that its file has that key.
+// - A key's base is the value that the last sync wrote or adopted. To adopt a stored value is to claim it without writing.
+// - A hand edit is any write or deletion of the key since then.
+// - A key's form is what a file's format leaves open: its name, its type, and whether a map is one value.
 import { valueAt, type KeptEdits } from '@latchkey/config/jobs';
 import type { SyncContext, SyncFile } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';

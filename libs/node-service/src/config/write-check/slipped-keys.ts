@@ -1,4 +1,4 @@
-// Finds the written keys that no running reader uses, and that look like one which they do.
+// Finds slips: written keys that no running reader uses, and that look like a misspelling of one which they do.
 import { isSlipOf, keysAbove } from '@latchkey/config/jobs';
 import type { ConfigWarning } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';

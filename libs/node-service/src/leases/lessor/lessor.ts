@@ -56,8 +56,8 @@ type Run = {
 };
 
 /**
- * Counts down the leases' TTLs, on the leader only. Nothing here ends a lease: it proposes the entry that does
- * (FAILURE-MODES 39).
+ * The lessor, as in etcd, is the keeper of leases: it counts down their TTLs, on the leader only. Nothing here ends a
+ * lease: it proposes the entry that does (FAILURE-MODES 39).
  *
  * No lease expires early: a new leader counts a full TTL (or what a checkpoint left) from its start, because renewals
  * that the old leader acknowledged must survive; a renewal is acknowledged only by a leader that confirmed its quorum
