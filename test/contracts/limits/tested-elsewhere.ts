@@ -44,6 +44,11 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['Config: Such a view when merged', 'apps/server/src/transport/large-input', 'refuses layers whose merged view'],
   ['Socket.IO: Chunks in which', 'apps/server/src/transport/socket-io/polling-bodies', 'more chunks than the limit'],
   ['Socket.IO: Packets in one polling', 'apps/server/src/transport/large-input', 'cuts off a polling request'],
+  [
+    'Client wire: Values in one request',
+    'apps/server/src/transport/sdk-wire/dense-frame',
+    'a request with too many values',
+  ],
   ['Cluster: Leases', 'libs/node-service/src/requests/lease-grant', 'that found no room'],
   ['Cluster: Members', 'libs/raft/src/membership/membership-plan', 'tooManyMembers'],
   ['Cluster: Remembered', 'libs/state-machine/src/sessions/idempotency-keys', 'forget the oldest first'],

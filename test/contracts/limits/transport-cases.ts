@@ -103,13 +103,12 @@ async function frames(target: Target): Promise<void> {
   const frameOf = (...requests: object[]) => [0, null, requests.map((request, index) => [1 + index, request])];
   const client = await target.wire();
   expect(await client.ask(times(1_024, () => ({ op: 'status' })))).not.toContainEqual({ ok: false });
-  // These are read, and then refused for their values.
-  for (const value of [Buffer.alloc(MAX_FRAME_BYTES - 64), nested(124), times(529_000, () => 0)])
+  // These two are read, and then refused for their values.
+  for (const value of [Buffer.alloc(MAX_FRAME_BYTES - 64), nested(124)])
     expect(await client.ask([put(value)])).toMatchObject([{ error: { details: { field: 'value' } } }]);
   const refused = [
     [frameOf(put(Buffer.alloc(MAX_FRAME_BYTES))), []],
     [frameOf(...times(1_025, () => put(Buffer.from('1')))), [/1024/]],
-    [frameOf(put(times(530_000, () => 0))), [/530000/]],
     [frameOf(put(nested(126))), [/128/]],
   ] as const;
   await unchanged(target, async () => {

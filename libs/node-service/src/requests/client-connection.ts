@@ -136,7 +136,7 @@ export class ClientConnection implements AnswerSink, WatchSink {
         this.fail(id, refusal);
         continue;
       }
-      const request = parseRequest(value, this.parts.limits);
+      const request = value instanceof InvalidRequest ? value : parseRequest(value, this.parts.limits);
       if (request instanceof InvalidRequest) this.fail(id, request.body);
       else if (request.op === 'acquire' && this.waiting.size >= MAX_WAITING_ACQUIRES)
         this.fail(id, errorBody('OVERLOADED', `more than ${MAX_WAITING_ACQUIRES} waiting acquires on one connection`));

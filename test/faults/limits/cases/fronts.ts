@@ -44,16 +44,15 @@ export const FRONT_CASES: readonly LimitCase[] = [
   {
     name: 'dense-frames',
     drives: ['acquire'],
-    unit: 'values',
-    sizes: { tenfold: 10_000, limit: 510_000 },
+    unit: 'bytes',
+    sizes: { tenfold: 10_000, limit: 4_000_000 },
     prepare: async ({ caller }, size) => {
       const wire = await caller.wire();
       const acquire = (partCount: number) =>
         ({ op: 'acquire', space: 'locks', name: 'a', lease: leaseOf(0), owner: times(partCount, () => []) }) as const;
       return async () => {
         await Promise.allSettled(wire.frame([acquire(size)]));
-        await Promise.allSettled(wire.frame(times(1_000, () => acquire(size / 1_000))));
-        await Promise.allSettled(wire.frame([{ ...acquire(0), owner: times(5, () => fields(size / 10, 0)) }]));
+        await Promise.allSettled(wire.frame(times(1_000, () => acquire(Math.min(1_300, size / 1_000)))));
         // The connection is still open.
         await wire.ask({ op: 'status' });
       };

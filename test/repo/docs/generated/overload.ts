@@ -8,7 +8,8 @@ import {
   MAX_STALL_MS,
 } from '../../../../apps/server/src/connections/uploads/incomplete-requests.js';
 import { MAX_SILENCE_MS, MAX_UNREAD_BYTES } from '../../../../apps/server/src/connections/limits/unread-answers.js';
-import { MAX_DEPTH, MAX_FRAME_VALUES } from '../../../../apps/server/src/transport/sdk-wire/frame-decoder.js';
+import { MAX_REQUEST_PARTS } from '../../../../apps/server/src/transport/sdk-wire/dense-frame.js';
+import { MAX_DEPTH } from '../../../../apps/server/src/transport/sdk-wire/frame-decoder.js';
 import { MAX_POLLED_PACKETS } from '../../../../apps/server/src/transport/socket-io/paced-input.js';
 import { MAX_POLLED_CHUNKS, SERVER_OPTIONS } from '../../../../apps/server/src/transport/socket-io/server-options.js';
 import {
@@ -69,7 +70,8 @@ export const LOAD_LIMITS: readonly Limit[] = [
   limit`Socket.IO | Data queued for one client | ${size(REFUSE_READS_BYTES)}; ${size(DISCONNECT_BYTES)} | Reads get OVERLOADED; closed`,
   limit`SDK | Pending requests per client | ${MAX_PENDING_REQUESTS} | OVERLOADED`,
   limit`Identity | Connections, leases, watches and request rate | See [below](#limits-per-identity) | TOO_MANY`,
-  limit`Client wire | Frame | ${size(protocol.MAX_FRAME_BYTES)}, ${protocol.MAX_REQUESTS_PER_FRAME} requests, ${MAX_FRAME_VALUES} values, ${MAX_DEPTH} levels | Connection closed`,
+  limit`Client wire | Frame | ${size(protocol.MAX_FRAME_BYTES)}, ${protocol.MAX_REQUESTS_PER_FRAME} requests, ${MAX_DEPTH} levels | Connection closed`,
+  limit`Client wire | Values in one request | ${MAX_REQUEST_PARTS}, more than any valid one has | The limit it breaks, or TOO_LARGE`,
   limit`Client wire | Pending requests; waiting acquires | ${protocol.MAX_PENDING_REQUESTS_PER_CONNECTION} each per connection | OVERLOADED; the SDK retries`,
   limit`Client wire | Unacknowledged writes per session | ${state.MAX_SESSION_OUTCOMES}, or ${size(state.MAX_SESSION_OUTCOME_BYTES)} of responses | TOO_MANY; the SDK retries`,
   limit`Client wire | Unread responses per connection | ${size(REFUSE_READS_BYTES)} | Reads get OVERLOADED; closed at ${size(DISCONNECT_BYTES)}`,

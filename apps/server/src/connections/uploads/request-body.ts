@@ -142,6 +142,7 @@ function decode(bytes: Buffer, charset: string): string {
 function* largeBodySteps(text: string): Steps<unknown> {
   const problem = outlineProblem(text, 1);
   if (problem !== null) throw new SyntaxError(problem);
+  yield;
   checkNumbers(text);
   yield;
   const body: unknown = JSON.parse(text);

@@ -27,7 +27,8 @@ import { UploadLimit } from '../../connections/uploads/upload-limit.js';
 import { LOGGERS } from '../../logging/part-logger.js';
 import { SETTINGS, type NodeSettings } from '../../settings/settings.js';
 import * as parser from './client-packet-parser.js';
-import { decodeFrame, MalformedFrame } from './frame-decoder.js';
+import { MAX_PARTS_AT_ONCE, readDenseFrame } from './dense-frame.js';
+import { decodeFrame, DenseFrame, MalformedFrame } from './frame-decoder.js';
 import { refusalOfHandshake } from './handshake.js';
 import { isForeignOrigin } from '../../admission/foreign-origin.js';
 import { Inbox } from '../../connections/uploads/inbox.js';
@@ -162,11 +163,26 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     return lineage === null ? [nodeId, leaderId, historyId] : [nodeId, leaderId, historyId, lineage];
   }
 
-  private receive(client: Client, message: Buffer): undefined {
-    if (!client.socket.connected) return;
+  /** Returns steps for a frame that is too dense to read at once. */
+  private receive(client: Client, message: Buffer): Steps | undefined {
+    if (!client.socket.connected) return undefined;
     const frame = this.frameOf(message);
+    if (frame === null) return this.receiveDense(client, message);
     if (typeof frame === 'object') client.connection.receive(frame);
     else this.refuse(client, frame);
+    return undefined;
+  }
+
+  private *receiveDense(client: Client, message: Buffer): Steps {
+    try {
+      const problem = yield* readDenseFrame(message.subarray(1), this.settings, (frame) => {
+        if (client.socket.connected) client.connection.receive(frame);
+      });
+      if (problem !== null) this.refuse(client, problem);
+    } catch (error) {
+      if (!(error instanceof MalformedFrame)) throw error;
+      this.refuse(client, error.message);
+    }
   }
 
   private refuse({ socket, link }: Client, problem: string): void {
@@ -177,13 +193,14 @@ export class ClientGateway implements OnGatewayInit, OnGatewayConnection {
     socket.disconnect(true);
   }
 
-  /** The frame, or what is wrong with it. */
-  private frameOf(message: Buffer): ReturnType<typeof parseFrame> {
+  /** The frame, what is wrong with it, or null if it is dense. */
+  private frameOf(message: Buffer): ReturnType<typeof parseFrame> | null {
     if (message[0] !== REQUESTS_TAG) return 'must be a frame of requests';
     if (message.byteLength > MAX_FRAME_BYTES) return `larger than ${MAX_FRAME_BYTES} bytes`;
     try {
-      return parseFrame(decodeFrame(message.subarray(1)));
+      return parseFrame(decodeFrame(message.subarray(1), MAX_PARTS_AT_ONCE));
     } catch (error) {
+      if (error instanceof DenseFrame) return null;
       if (error instanceof MalformedFrame) return error.message;
       throw error;
     }

@@ -5,11 +5,8 @@ export class MalformedFrame extends Error {
   override readonly name = 'MalformedFrame';
 }
 
-/**
- * The most elements, field names and field values in a frame, which could hold four million. The SDK counts at least
- * four bytes for each, and puts at most 2 MiB in a frame.
- */
-export const MAX_FRAME_VALUES = 530_000;
+/** The frame has too many values to be decoded in one go. */
+export class DenseFrame extends Error {}
 
 /**
  * The nesting limit, which is deeper than any request: transactions nest 32 deep with three levels each, and an owner's
@@ -22,10 +19,10 @@ export const MAX_DEPTH = 128;
  * checking that the bytes are there, and would build dates, errors and expressions from extension types. Here a length
  * is checked first, extension types are refused (except `undefined`, as msgpackr writes it, whose field is left out),
  * and a field named `__proto__` is a field like any other. Byte strings are views of `frame`.
- * @throws MalformedFrame
+ * @throws MalformedFrame, DenseFrame
  */
-export function decodeFrame(frame: Buffer): unknown {
-  const reader = new FrameReader(frame);
+export function decodeFrame(frame: Buffer, maxParts: number = Infinity): unknown {
+  const reader = new FrameReader(frame, maxParts);
   const value = reader.read(0);
   reader.assertEnd();
   return value;
@@ -42,11 +39,14 @@ const MAX_REPEATED_LENGTH = 16;
  */
 const repeatedTexts: (string | undefined)[] = Array.from({ length: (MAX_REPEATED_LENGTH + 1) << 8 });
 
-class FrameReader {
-  private position = 0;
-  private valueCount = 0;
+export class FrameReader {
+  position = 0;
 
-  constructor(private readonly frame: Buffer) {}
+  /** @param partsLeft elements of lists and fields of maps that may be read */
+  constructor(
+    protected readonly frame: Buffer,
+    public partsLeft: number,
+  ) {}
 
   assertEnd(): void {
     if (this.position !== this.frame.length) throw new MalformedFrame('bytes after the end of the document');
@@ -126,7 +126,9 @@ class FrameReader {
     }
   }
 
-  private list(length: number, depth: number): unknown[] {
+  protected list(length: number, depth: number): unknown[] {
+    // Each element takes a byte at least.
+    this.assertLeft(length);
     this.count(length);
     // oxlint-disable-next-line unicorn/no-new-array -- most lists are short, and the first `push` would allocate room for 17
     const list = new Array<unknown>(Math.min(length, MAX_RESERVED_ITEMS));
@@ -134,9 +136,9 @@ class FrameReader {
     return list;
   }
 
-  private fields(count: number, depth: number): Record<string, unknown> {
-    this.count(2 * count);
-    const fields: Record<string, unknown> = {};
+  protected fields(count: number, depth: number, fields: Record<string, unknown> = {}): Record<string, unknown> {
+    this.assertLeft(2 * count);
+    this.count(count);
     for (let index = 0; index < count; index += 1) {
       const name = this.read(depth + 1);
       if (typeof name !== 'string') throw new MalformedFrame('a field name is not text');
@@ -149,11 +151,9 @@ class FrameReader {
     return fields;
   }
 
-  private count(valueCount: number): void {
-    // Each value takes a byte at least.
-    this.assertLeft(valueCount);
-    this.valueCount += valueCount;
-    if (this.valueCount > MAX_FRAME_VALUES) throw new MalformedFrame(`more than ${MAX_FRAME_VALUES} values`);
+  protected count(partCount: number): void {
+    this.partsLeft -= partCount;
+    if (this.partsLeft < 0) throw new DenseFrame();
   }
 
   private text(length: number): string {
@@ -196,7 +196,7 @@ class FrameReader {
     return undefined;
   }
 
-  private unsigned(size: 1 | 2 | 4): number {
+  protected unsigned(size: 1 | 2 | 4): number {
     const start = this.advance(size);
     if (size === 1) return this.frame[start] ?? 0;
     return size === 2 ? this.frame.readUInt16BE(start) : this.frame.readUInt32BE(start);

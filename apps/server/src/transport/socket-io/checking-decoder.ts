@@ -29,6 +29,7 @@ export class LargePacket {
     }
     const [head] = PACKET_HEAD.exec(encoded) ?? [];
     if (head === undefined) return null;
+    yield;
     const json = encoded.slice(head.length);
     const problem = findInexactNumber(json) === null ? null : INEXACT_NUMBER;
     yield;

@@ -19,7 +19,10 @@ const MARK = '\0';
 
 type Collection = CST.BlockMap | CST.BlockSequence | CST.FlowCollection;
 
-/** Composes the finished items of a collection while it is parsed, and leaves one placeholder for their tokens. */
+/**
+ * Composes the finished items of a collection while it is parsed, and leaves one placeholder for their tokens. Otherwise
+ * 10,000 settings of seven fields each exceed the smallest heap of a child process, 128 MiB.
+ */
 export class YamlChunks {
   /** The first error or warning of a chunk. */
   problem: YAMLError | undefined;
