@@ -37,11 +37,11 @@ const hostNest = {
 };
 
 /**
- * Nest would import these whole, but `DtoPipe` passes it the few functions that it needs. It gets an empty module instead:
+ * Nest imports these whole for its `ValidationPipe`, which no route uses. It gets an empty module instead:
  * the bundler of an embedding application could fail to resolve an external import, or evaluate a module that throws.
  */
-const passedToNest = {
-  name: 'passed-to-nest',
+const hiddenFromNest = {
+  name: 'hidden-from-nest',
   resolveId: {
     filter: { id: /^class-(validator|transformer)$/ },
     handler: (_id, importer) => (LIBRARY.test(importer) ? '\0not-bundled' : null),
@@ -84,7 +84,14 @@ export async function bundleServer(root) {
     input: Object.fromEntries(ENTRIES.map((entry) => [entry, join(sources, `${entry}.js`)])),
     resolve: { alias: { ...LIBRARY_ALIASES, ...MODULE_BUILDS } },
     external: (id) => OPTIONAL.test(id) || UNUSED.test(id) || isInstalled(id),
-    plugins: [hostNest, passedToNest, omitUnusedImports, omitGlobalWebSocket, requireBuiltins('http'), sourcePositions],
+    plugins: [
+      hostNest,
+      hiddenFromNest,
+      omitUnusedImports,
+      omitGlobalWebSocket,
+      requireBuiltins('http'),
+      sourcePositions,
+    ],
     logLevel: 'warn',
   });
   const { output } = await bundle.write({

@@ -73,7 +73,7 @@ export const LAYERS = {
     ['admission', 'connections', 'adapters', 'job-metrics', 'config-jobs'],
     ['logging'],
     ['settings'],
-    ['plugins', 'json', 'injection-tokens', 'heap-growth', 'preload-pg'],
+    ['plugins', 'json', 'injection-tokens', 'heap-growth'],
   ],
   [`${SERVER}/standby`]: [[OWN_FILES], ['front']],
   [`${SERVER}/features`]: [

@@ -5,7 +5,6 @@ import { growHeapDuring, shrinkHeap, type StartedNode } from './heap-growth.js';
 import { createLoggers } from './logging/part-logger.js';
 import { followDatabaseUrl } from './adapters/adapters.js';
 import { startNode, type NodeEnd, type RunningNode } from './application/node-process.js';
-import { preloadPg } from './preload-pg.js';
 import { readSettings } from './settings/read-settings.js';
 import type { NodeSettings } from './settings/settings.js';
 import { SettingsError } from './settings/settings-error.js';
@@ -88,7 +87,6 @@ export async function runNode(): Promise<StartedNode> {
     logger.warn('LATCHKEY_STORAGE=memory: NOTHING SURVIVES the end of this process. For tests and trying out only.');
   let started: Started | null = null;
   if (settings.storage === 'postgres') {
-    await preloadPg().catch(exitForStart);
     const onLockedOut = (error: Error): void => void (started?.isNeeded === false && fail(error));
     await followDatabaseUrl(settings, loggers.part('store'), onLockedOut).catch(exitForStart);
   }

@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'rolldown';
-import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 import { omitGlobalWebSocket, omitUnusedImports, UNUSED_IMPORTS } from '../../../tools/packaging/quick-start.mjs';
 import { kindOf } from '../../support/suites.js';
@@ -54,19 +53,6 @@ describe('the patches of bundled libraries', () => {
       /global\w*\.WebSocket\b/.test((await bundle(['socket.io-client'], plugins))[0].code);
     expect([await readsIt([]), await readsIt([omitGlobalWebSocket])]).toEqual([true, false]);
   });
-});
-
-it('keeps pg from loading Undici on Node 20', { tags: ['node20'] }, () => {
-  const loadsUndici = (script: string): string =>
-    execFileSync(
-      'node20',
-      ['--input-type=module', '--eval', `${script}\nconsole.log(process.moduleLoadList.join().includes('undici'))`],
-      { cwd: ROOT, encoding: 'utf8' },
-    ).trim();
-  const { outputText } = ts.transpileModule(readSource('apps/server/src/preload-pg.ts'), {
-    compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ESNext },
-  });
-  expect([`await import('pg');`, `${outputText}await preloadPg();`].map(loadsUndici)).toEqual(['true', 'false']);
 });
 
 it('sets only flags of V8 that the Node of the image has', { tags: ['node24'] }, () => {

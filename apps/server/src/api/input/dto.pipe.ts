@@ -1,61 +1,39 @@
-import { Injectable, ValidationPipe, type ArgumentMetadata, type Type, type ValidationError } from '@nestjs/common';
-import { validate, validateSync, type ValidatorOptions } from 'class-validator';
+import { Injectable, type ArgumentMetadata, type PipeTransform, type Type } from '@nestjs/common';
+import { validateSync, type ValidationError, type ValidatorOptions } from 'class-validator';
 import { wireError } from '@latchkey/node-service';
 import { MAX_REQUEST_FIELDS } from '../../json/json-outline.js';
 
 const FORBIDDEN_NAMES: ReadonlySet<string> = new Set(['__proto__', 'constructor', 'prototype']);
 const MAX_SHOWN_CHARACTERS = 64;
+/** A parameter without a DTO class accepts no field, instead of all. */
+const OPTIONS: ValidatorOptions = {
+  whitelist: true,
+  forbidNonWhitelisted: true,
+  forbidUnknownValues: false,
+  stopAtFirstError: true,
+};
 
 /**
  * Checks a body, query or payload against its DTO class, and names the first wrong or unknown field.
  *
  * It checks only the top level. A field may hold megabytes of a user's JSON: walking that would block the event loop,
- * and Nest would delete keys such as `constructor` from it.
+ * and Nest's `ValidationPipe` would delete keys such as `constructor` from it.
  */
 @Injectable()
-export class DtoPipe extends ValidationPipe {
+export class DtoPipe implements PipeTransform {
   /** Most queries are empty, and validating even that takes a tenth of a request's time. */
   private readonly validWhenEmpty = new Set<Type>();
 
-  constructor() {
-    super({
-      transform: true,
-      whitelist: true,
-      forbidNonWhitelisted: true,
-      stopAtFirstError: true,
-      exceptionFactory: ([problem]) => errorOf(problem),
-      validatorPackage: { validate },
-      // Nest keeps this for all its validation pipes. An embedding application is unaffected: the node has its own copy of Nest.
-      transformerPackage: { plainToInstance: shallowInstance, classToPlain: Object },
-    });
-  }
-
   /** @throws WireError */
-  override async transform(value: unknown, metadata: ArgumentMetadata): Promise<unknown> {
+  transform(value: unknown, { metatype: type = Object }: ArgumentMetadata): object {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) throw notAnObject();
-    const { metatype: type = Object } = metadata;
     const isEmpty = Object.keys(value).length === 0;
     if (isEmpty && this.validWhenEmpty.has(type)) return new type();
-    const dto: unknown = await super.transform(value, metadata);
+    const dto: object = shallowInstance(type, value);
+    const [problem] = validateSync(dto, OPTIONS);
+    if (problem !== undefined) throw errorOf(problem);
     if (isEmpty) this.validWhenEmpty.add(type);
     return dto;
-  }
-
-  protected override validate(dto: object, options?: ValidatorOptions): ValidationError[] {
-    return validateSync(dto, options);
-  }
-
-  /** A parameter without a DTO class accepts no field, instead of all. */
-  protected override toValidate(): boolean {
-    return true;
-  }
-
-  protected override stripProtoKeys(): void {}
-
-  protected override closeArrayGaps(): void {}
-
-  protected override findNestedBinaryValues(): ValidationError[] {
-    return [];
   }
 }
 
@@ -72,7 +50,7 @@ function shallowInstance<Dto>(type: Type<Dto>, fields: unknown): Dto {
   return dto;
 }
 
-function errorOf({ property, constraints = {} }: ValidationError = { property: 'body' }): Error {
+function errorOf({ property, constraints = {} }: ValidationError): Error {
   if ('whitelistValidation' in constraints) return unknownField(property);
   const [message = 'is not valid'] = Object.values(constraints);
   return wireError('INVALID_ARGUMENT', `${property}: ${message}`, { field: property });
