@@ -22,8 +22,6 @@ const LOADING_SHARE_OF_LIMIT = 0.25;
 const MIN_LOADING_GROWTH_PERCENT = 100;
 /** A node without a quorum never gets ready. */
 const MAX_LOAD_MS = 300_000;
-const LOAD_CHECK_INTERVAL_MS = 200;
-const BUSY_UTILIZATION = 0.5;
 const QUIET_UTILIZATION = 0.1;
 const QUIET_INTERVAL_MS = 5_000;
 
@@ -49,9 +47,8 @@ export async function startTuned(start: () => Promise<StartedNode>): Promise<voi
   process.nextTick(() => keptTicks.push(executionAsyncResource()));
   const starting = start();
   growHeapDuring(starting.then(untilReady), RESTORING_HEAP_BYTES);
-  const node = await starting;
+  await starting;
   restrainHeap();
-  compileEarly(node);
 }
 
 /**
@@ -65,28 +62,22 @@ export function growHeapDuring(load: Promise<unknown>, minBytes = 0): void {
     if (!isGrowthChosen && loadedBytes() >= minBytes) loads.add(load);
     if (loads.has(load)) setGrowth();
   }, START_CHECK_INTERVAL_MS).unref();
-  const end = async (): Promise<number> => {
+  const end = (): void => {
     clearInterval(timer);
-    if (!loads.delete(load)) return 0;
-    setGrowth();
-    // Only a collection lowers the heap's limit again. Clients that have waited for the load come first.
-    await setTimeout(COLLECTION_MS, null, { ref: false });
-    return new ArrayBuffer(TRIGGER_BYTES).byteLength;
+    if (loads.delete(load)) setGrowth();
   };
   void load.then(end, end);
 }
 
 /**
  * Returns garbage to the system. An idle process allocates too little to start a collection, and `gc()` would mark the whole heap in one
- * pause. From Node 22 on, V8 keeps the freed pages unless it optimizes for size. Compacting a large heap would lengthen the pause.
+ * pause. From Node 22 on, V8 keeps the freed pages unless it optimizes for size.
  */
 export async function shrinkHeap(): Promise<void> {
   setFlag('optimize-for-size', true);
   for (let count = 0; count < COLLECTIONS; count += 1) {
-    setFlag('compact', !isHeapLarge());
     await setTimeout(COLLECTION_MS, new ArrayBuffer(TRIGGER_BYTES).byteLength, { ref: false });
   }
-  setFlag('compact', true);
   setFlag('optimize-for-size', false);
 }
 
@@ -118,30 +109,11 @@ function restrainHeap(): void {
   usualGrowthPercent = 50;
   setGrowth();
   const timer = setInterval(() => {
-    if (!isHeapLarge()) return;
+    if (getHeapStatistics().used_heap_size < LARGE_HEAP_BYTES) return;
     usualGrowthPercent = 25;
     setGrowth();
     clearInterval(timer);
   }, CHECK_INTERVAL_MS).unref();
-}
-
-/**
- * V8 waits for 400 calls before Maglev compiles a function, and 500 after each new type that it meets: minutes, at a few locks per
- * second. A node that replays its log or is busy gets there by itself, and has no CPU to spare for the extra compiling (decision 21).
- */
-function compileEarly(node: StartedNode): void {
-  // Earlier versions do not use Maglev.
-  if (NODE_VERSION < 24) return;
-  let wasQuiet = false;
-  let previous = performance.eventLoopUtilization();
-  setInterval(() => {
-    const isQuiet = node.isReady && performance.eventLoopUtilization(previous).utilization < BUSY_UTILIZATION;
-    previous = performance.eventLoopUtilization();
-    if (isQuiet === wasQuiet) return;
-    wasQuiet = isQuiet;
-    setFlag('invocation-count-for-maglev', isQuiet ? 20 : 400);
-    setFlag('minimum-invocations-after-ic-update', isQuiet ? 10 : 500);
-  }, LOAD_CHECK_INTERVAL_MS).unref();
 }
 
 function setGrowth(): void {
@@ -157,10 +129,6 @@ function setGrowth(): void {
 function loadedBytes(): number {
   const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
   return heapBytes + bufferBytes;
-}
-
-function isHeapLarge(): boolean {
-  return getHeapStatistics().used_heap_size >= LARGE_HEAP_BYTES;
 }
 
 function setFlag(name: string, value: boolean | number): void {

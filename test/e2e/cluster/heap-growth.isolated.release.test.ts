@@ -36,25 +36,6 @@ async function outputOf(node: string, script: string, flags: readonly string[] =
   return stdout.trim();
 }
 
-function optimizationsOf(node: string, calls: number): Promise<string> {
-  const body = `(_, index) { return String(index).padStart(4).trim().toUpperCase().split('').reverse().length; }`;
-  const script = `
-    const repeat = (run) => Array.from({ length: ${calls} }, run);
-    node.isReady = false;
-    await start(async () => repeat(function duringStart${body}));
-    await sleep(500);
-    repeat(function duringReplay${body});
-    node.isReady = true;
-    await sleep(500);
-    let isBusy = true;
-    setTimeout(() => (isBusy = false), 700);
-    while (isBusy) await nextTurn();
-    repeat(function whileBusy${body});
-    await sleep(1000);
-    repeat(function afterStart${body})`;
-  return outputOf(node, script, ['--trace-opt']);
-}
-
 const NODES = [
   { name: 'Node 20', node: 'node20', tags: ['node20'] },
   { name: 'Node 24', node: 'node24', tags: ['node24'] },
@@ -120,33 +101,17 @@ for (const { name, node, tags } of NODES) {
       expect(found).toEqual(factors.map((factor) => expect.closeTo(factor, 1)));
     });
 
-    it('collects the garbage of a load afterwards', async () => {
-      const script = `
-        await start();
-        globalThis.data = {};
-        const collected = new Promise((resolve) => (globalThis.registry = new FinalizationRegistry(resolve)));
-        registry.register(data, 'collected');
-        gc();
-        data = null;
-        (await load()).growHeapDuring(sleep(250));
-        console.log(await collected)`;
-      expect(await outputOf(node, script, ['--expose-gc'])).toBe('collected');
-    });
-
-    it('lets a large heap grow by a quarter, and does not compact it during a rest', async () => {
+    it('lets a large heap grow by a quarter', async () => {
       const script = `
         await start();
         globalThis.data = blocks(270);
         await sleep(1000);
         gc();
-        await shrink();
         gc()`;
-      const flags = ['--expose-gc', '--trace-gc', '--trace-gc-verbose', '--trace-fragmentation'];
+      const flags = ['--expose-gc', '--trace-gc', '--trace-gc-verbose'];
       const trace = await outputOf(node, script, [...flags, '--max-semi-space-size=1']);
       const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(trace) ?? [];
       expect(Number(limit) / Number(size)).toBeCloseTo(1.25, 1);
-      expect(trace).not.toContain('reduce_memory=1');
-      expect(trace.split('(reduce)').at(-1)).toContain('compaction-selection: space=old_space reduce_memory=0');
     });
 
     it('collects for size only during a rest, and always incrementally', async () => {
@@ -186,12 +151,6 @@ for (const { name, node, tags } of NODES) {
   });
 
   describe(`V8 tuning of the compiler, on ${name}`, { tags, concurrent: true }, () => {
-    it('spends no time in TurboFan on a burst of 800 calls', async () => {
-      const compiled = /completed compiling.*JSFunction afterStart.*TURBOFAN/;
-      expect(await optimizationsOf(node, 800)).not.toMatch(compiled);
-      expect(await optimizationsOf(node, 50_000)).toMatch(compiled);
-    });
-
     it('keeps the optimized code of nextTick through a rest', async () => {
       const script = `
         await start();
@@ -203,16 +162,6 @@ for (const { name, node, tags } of NODES) {
     });
   });
 }
-
-it(
-  'runs Maglev within 100 calls of a function on Node 24, while the node is ready and not busy',
-  { tags: ['node24'] },
-  async () => {
-    const trace = await optimizationsOf('node24', 100);
-    expect(trace).toMatch(/completed compiling.*JSFunction afterStart.*MAGLEV/);
-    expect(trace).not.toMatch(/duringStart|duringReplay|whileBusy/);
-  },
-);
 
 describe('V8 flags', () => {
   /** The tag is a hash of V8's version and flags. */
