@@ -9,5 +9,7 @@ it.each([
   const text = readSource(path);
   const readable = /chmod -R a\+rX (.*)/.exec(text)?.[1]?.split(' ');
   const sources = [...text.matchAll(/^COPY --from=build (.*) \S+$/gm)].flatMap(([, paths]) => paths?.split(' ') ?? []);
-  expect(readable).toEqual([...new Set(sources.map((source) => source.slice(folder.length).split('/')[0]))].toSorted());
+  expect(readable).toEqual(
+    [...new Set(sources.map((source) => source.slice(folder.length).replace(/\/.*/, '')))].toSorted(),
+  );
 });
