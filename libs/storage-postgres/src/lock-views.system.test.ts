@@ -33,7 +33,7 @@ it('shows the holders, waiters and history of every lock kind in SQL, and their 
     'p false',
   ]);
 
-  machine.run(lockLeave('a', 2), expire(lease(1)), evict('a'));
+  machine.run({ type: 'lockOverrun', name: 'a', leaseId: lease(2), caller: 'c' }, expire(lease(1)), evict('a'));
   await database.save(machine.state);
   expect(
     await rows('SELECT name, state, mode, weight, permits, owner FROM latchkey.lock_requests ORDER BY name, position'),
@@ -46,7 +46,7 @@ it('shows the holders, waiters and history of every lock kind in SQL, and their 
   const ofA = `WHERE name = 'a' ORDER BY fencing_token`;
   expect(await rows(`SELECT owner, mode, end_reason FROM latchkey.lock_holds ${ofA}`)).toEqual([
     '1 shared expired',
-    '2 shared released',
+    '2 shared maxHoldMs',
     'exclusive forced',
     '3 exclusive',
   ]);

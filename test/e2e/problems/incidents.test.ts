@@ -86,6 +86,21 @@ it.each(SEEDS)(
   },
 );
 
+it.each([
+  [10, 'maxHoldMs'],
+  [9, 'released'],
+])('releases at maxHoldMs at cluster version %i, and the history says %s after a restart', async (version, reason) => {
+  const cluster = await new ServiceCluster({ maxClusterVersion: version }, 'manual').start();
+  const client = await cluster.connect(NODES);
+  await cluster.settle(client.lock('plain').acquire({ maxHoldMs: 100 }));
+  await cluster.settle(client.lockAll(['one', 'two']).acquire({ maxHoldMs: 100 }));
+  await cluster.clock.advance(1_000);
+  await cluster.restart('n2');
+  const other = await cluster.connect(['n2']);
+  for (const name of ['plain', 'one', 'two'])
+    expect(await cluster.settle(other.lock(name).history())).toMatchObject([{ endReason: reason }]);
+});
+
 it('gives the locks of a deadlock one command, and spares the worker that it frees', async () => {
   const cluster = await new ServiceCluster({}, 'manual').start();
   const { problems } = cluster.at('n1');

@@ -67,7 +67,14 @@ export function acquireRequest(
   return Object.assign(wire, kind, request.attempts && { holdId: request.attempts.id });
 }
 
-export function releaseRequest({ space, name, kind }: EntryTarget, { id: lease }: KeptLease): ClientRequest {
+/** @param hasOverrun A cluster before version 10 refuses that, and a failed release is repeated without it. */
+export function releaseRequest(
+  { space, name, kind }: EntryTarget,
+  { id: lease }: KeptLease,
+  hasOverrun = false,
+): ClientRequest {
   const caller = kind?.caller;
+  if (hasOverrun)
+    return { op: 'release', space, name, lease, ...(caller !== undefined && { caller }), endReason: 'maxHoldMs' };
   return caller === undefined ? { op: 'release', space, name, lease } : { op: 'release', space, name, lease, caller };
 }

@@ -334,10 +334,10 @@ export class QueueClient {
     const { lease } = entry.parts;
     // The lease was lost while the signal's listeners ran. Its requests are all settled, and a new one never would be.
     if (!lease.isLive) return guard.leave();
-    if (hasCode(entry.loss, 'LOCK_NOT_HELD') && entry.loss.details['reason'] === 'maxHoldMs')
-      this.reports.send('failed', entry.parts);
+    const hasOverrun = hasCode(entry.loss, 'LOCK_NOT_HELD') && entry.loss.details['reason'] === 'maxHoldMs';
+    if (hasOverrun) this.reports.send('failed', entry.parts);
     try {
-      await this.parts.requests.call(releaseRequest(entry.parts, lease), { session: lease.id });
+      await this.parts.requests.call(releaseRequest(entry.parts, lease, hasOverrun), { session: lease.id });
     } catch (error) {
       entry.releaseFailed(error);
       if (isGoneAnyway(error)) return guard.leave();

@@ -44,9 +44,11 @@ export const LOCK_OPERATIONS = {
    * A timed lock that had to wait is granted without `holdId`, and still depends on `lease`. Repeating the request starts its hold.
    */
   acquire: leaseWrite<AcquireRequest, AcquireResult & WaitedFor & { readonly holdId?: string }>(checkAcquire),
-  release: leaseWrite<InQueue & { readonly lease: string; readonly caller?: string }, { readonly revision: number }>(
-    checkRelease,
-  ),
+  /** `endReason` is for a lock's history, and needs cluster version 10. */
+  release: leaseWrite<
+    InQueue & { readonly lease: string; readonly caller?: string; readonly endReason?: 'maxHoldMs' },
+    { readonly revision: number }
+  >(checkRelease),
   forceRelease: sessionWrite<InQueue, { readonly revision: number; readonly released: boolean }>({
     space: checkSpace,
     name: checkQueueName,

@@ -54,7 +54,7 @@ const ACQUIRE_FIELDS = new Set(
     holdId: true,
   } satisfies Record<'op' | keyof AcquireRequest, true>),
 );
-const RELEASE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'caller']);
+const RELEASE_FIELDS = new Set(['op', 'space', 'name', 'lease', 'caller', 'endReason']);
 export const MAX_CALLER_CHARACTERS = 64;
 const CALLER = new RegExp(`^[\\w-]{1,${MAX_CALLER_CHARACTERS}}$`);
 const TRACEPARENT = /^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
@@ -93,6 +93,7 @@ export function checkRelease(fields: Fields): void {
   checkQueueName(fields['name'], 'name');
   checkLeaseId(fields['lease'], 'lease');
   checkCaller(fields, fields['name']);
+  if (fields['endReason'] !== undefined) checkOneOf(fields['endReason'], 'endReason', ['maxHoldMs']);
 }
 
 /** Whether an acquire asks for more than the lease's plain exclusive lock. */

@@ -11,8 +11,10 @@ import { withTimeLeft } from '../locks/time-left.js';
 export const LOCK_HANDLERS = {
   acquire: { toCommand: enterCommand },
   release: {
-    toCommand: ({ space, name, lease, caller }) =>
-      leaveCommand({ space, name: bytesOfText(name), leaseId: leaseId(lease), caller }, false),
+    toCommand: ({ space, name, lease, caller, endReason }) =>
+      endReason !== undefined && space === 'locks'
+        ? { type: 'lockOverrun', name: bytesOfText(name), leaseId: leaseId(lease), caller }
+        : leaveCommand({ space, name: bytesOfText(name), leaseId: leaseId(lease), caller }, false),
     toResult: (outcome) => {
       if (outcome.type !== 'queueLeft') return null;
       const { left, revision } = outcome;

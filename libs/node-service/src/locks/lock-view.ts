@@ -41,9 +41,6 @@ type Room = { bytes: number; readonly instanceField: InstanceField };
 
 /** Describes locks and elections for inspection, from this node's applied state. */
 export class LockView {
-  /** Whether a hold was released at its `maxHoldMs`, which the log does not tell. */
-  hasOverrun: (name: string, fencingToken: number) => boolean = () => false;
-
   constructor(
     private readonly reader: StateReader,
     private readonly times: QueueTimes,
@@ -117,7 +114,7 @@ export class LockView {
       fencingToken: hold.fencingToken,
       acquiredAtMs: hold.fromMs,
       endedAtMs: hold.untilMs,
-      endReason: hold.reason === 'released' && this.hasOverrun(bytes, hold.fencingToken) ? 'maxHoldMs' : hold.reason,
+      endReason: hold.reason,
     }));
     let room = MAX_LISTED_BYTES / 2;
     for (const entry of this.reader.queue('locks', bytes, MAX_LISTED_ENTRIES)) {

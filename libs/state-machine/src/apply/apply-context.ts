@@ -164,7 +164,7 @@ function* deleteOrphans(context: ApplyContext): Steps<undefined> {
 
 function endHold(context: ApplyContext, holder: QueueEntry, written: RevisionEvents, reason: EndReason): void {
   const { space, leaseId } = holder.id;
-  if (reason === 'forced' || (reason === 'released' && leaseId !== context.session))
+  if (reason === 'forced' || ((reason === 'released' || reason === 'maxHoldMs') && leaseId !== context.session))
     context.evictions.push(holder.record);
   if (space === 'locks' && context.behaviour >= SINCE.lockHistory)
     context.state.lockHistory.add(holdOf(holder, written, reason));

@@ -63,4 +63,10 @@ export type EnterCommand = LockEnterCommand | TimedEnterCommand;
 /** Releases the timed hold that has this lease. If it has not started, it never will. */
 export type TimedEndCommand = { readonly type: 'timedEnd'; readonly leaseId: LeaseId };
 
-export type LockCommand = EnterCommand | LockLeaveCommand | TimedEndCommand;
+/** Releases a lock at its `maxHoldMs`, and says so in the history. A plain lock has no `caller`. */
+export type LockOverrunCommand = Pick<LockLeaveCommand, 'name' | 'leaseId'> & {
+  readonly type: 'lockOverrun';
+  readonly caller: string | undefined;
+};
+
+export type LockCommand = EnterCommand | LockLeaveCommand | LockOverrunCommand | TimedEndCommand;

@@ -29,9 +29,9 @@ const WAITERS_PER_WORK = 100;
 const HOLD_WORK = 3;
 
 /** Leaving needs only the lease, so a holder that has lost its permission on the lock can still release it. */
-const needsOfLeave = ({ leaseId }: CommandOf<'queueLeave' | 'lockLeave' | 'timedEnd'>): readonly Need[] => [
-  leaseNeed(leaseId),
-];
+const needsOfLeave = ({
+  leaseId,
+}: CommandOf<'queueLeave' | 'lockLeave' | 'lockOverrun' | 'timedEnd'>): readonly Need[] => [leaseNeed(leaseId)];
 
 const needsOfEnter = ({ names, leaseId }: EnterCommand): readonly Need[] => [
   ...names.map((name) => queueNeed('lock', 'locks', name)),
@@ -160,6 +160,30 @@ export const LOCK_COMMANDS: CommandTable<'queueEnter' | 'queueLeave' | 'queueEvi
     execute: executeQueueLeave,
     work: () => 1,
     isHousekeeping: ({ onlyIfWaiting }) => onlyIfWaiting,
+  },
+  lockOverrun: {
+    tag: 37,
+    since: BEHAVIOURS.release2,
+    needs: needsOfLeave,
+    audit: null,
+    encode: (sink, { leaseId, caller = '', name }) => {
+      sink.leaseId(leaseId);
+      sink.text(caller);
+      sink.text(name);
+    },
+    decode: (source) => ({
+      type: 'lockOverrun',
+      leaseId: source.leaseId(),
+      caller: source.text(NAME_LENGTH) || undefined,
+      name: source.text(NAME_LENGTH),
+    }),
+    execute: (context, { caller, name, leaseId }) => {
+      const leave = { name, leaseId, onlyIfWaiting: false };
+      return caller === undefined
+        ? executeQueueLeave(context, { ...leave, type: 'queueLeave', space: 'locks' }, 'maxHoldMs')
+        : executeQueueLeave(context, { ...leave, type: 'lockLeave', caller }, 'maxHoldMs');
+    },
+    work: () => 1,
   },
 };
 

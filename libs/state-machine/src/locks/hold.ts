@@ -9,7 +9,7 @@ import { parseLockKey, queueKey, type QueueEntryId } from './queue-key.js';
 import { termsOf, type QueueEntry } from './queue.js';
 
 /** Rows store indexes into this list, so never reorder it. `forced` includes deleting or detaching the queue key. */
-const END_REASONS = ['released', 'forced', 'expired', 'revoked'] as const;
+const END_REASONS = ['released', 'forced', 'expired', 'revoked', 'maxHoldMs'] as const;
 /** The history omits longer values. An acquire never writes that much. */
 const MAX_KEPT_VALUE_BYTES = 16 * 1024;
 const KEY_OFFSET = 9 * NUMBER_BYTES;

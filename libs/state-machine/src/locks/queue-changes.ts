@@ -39,6 +39,7 @@ export function executeQueueEnter(context: ApplyContext, command: CommandOf<'que
 export function executeQueueLeave(
   context: ApplyContext,
   command: CommandOf<'queueLeave' | 'lockLeave'>,
+  reason: 'released' | 'maxHoldMs' = 'released',
 ): Work<Outcome> {
   const { keySpace, queues } = context.state;
   const entry =
@@ -53,7 +54,7 @@ export function executeQueueLeave(
   }
   deleteKeysOf(context, entry);
   // The same revision grants the lock to the next waiter.
-  return commitRevision(context, undefined, 'released')?.map(() => left(context)) ?? left(context);
+  return commitRevision(context, undefined, reason)?.map(() => left(context)) ?? left(context);
 }
 
 const left = ({ state }: ApplyContext): Outcome => ({

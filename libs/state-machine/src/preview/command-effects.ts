@@ -52,6 +52,7 @@ const EFFECTS: { readonly [Type in Command['type']]: Effect<Type> } = {
   },
   queueLeave: (command, { queues }) => void (command.onlyIfWaiting || queues.left(command)),
   lockLeave: (command, { queues }) => void (command.onlyIfWaiting || queues.left({ ...command, space: 'locks' })),
+  lockOverrun: (command, { queues }) => queues.left({ ...command, space: 'locks' }),
   queueEvict: ({ space, name }, { queues }) => queues.cleared({ start: `${space}/${name}/`, end: `${space}/${name}0` }),
   put: noteOperation,
   delete: noteOperation,

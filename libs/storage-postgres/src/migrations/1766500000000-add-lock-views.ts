@@ -63,7 +63,7 @@ export const LOCK_REQUESTS = String.raw`
     WINDOW queue AS (PARTITION BY v.name ORDER BY v.create_revision)
   ) r`;
 
-const LOCK_HOLDS = String.raw`
+export const LOCK_HOLDS = String.raw`
   CREATE VIEW latchkey.lock_holds AS
   SELECT ${KEY_PARTS}, ${MODE_AND_WEIGHT}, ${OWNER('r')},
          ${numberAt(32)} AS fencing_token, ${numberAt(0)} AS held_from_revision, ${timeAt(8)} AS held_from,

@@ -1,15 +1,20 @@
-// Shows a timed hold as held, although its key is attached to another lease, as in a lock delay. This is no migration,
+// Shows a timed hold as held, although its key is attached to another lease, as in a lock delay, and names the end
+// reason `maxHoldMs`. This is no migration,
 // because a node reads no view: it must start although its role does not own them, or a report is reading them.
 import { warnOnce } from '../connection/link/logins.js';
 import type { StoreConnection } from '../connection/store-connection.js';
-import { LOCK_REQUESTS } from './1766500000000-add-lock-views.js';
+import { LOCK_HOLDS, LOCK_REQUESTS } from './1766500000000-add-lock-views.js';
 
-const MARK = `'Holders and waiters, including those of timed locks'`;
+const MARK = `'Holders and waiters of all kinds of lock'`;
 const VIEW = `to_regclass('latchkey.lock_requests')`;
 /** An SQL condition. */
 export const HAS_OLD_VIEWS = `(${VIEW} IS NOT NULL AND obj_description(${VIEW}, 'pg_class') IS DISTINCT FROM ${MARK})`;
 
 const REQUESTS = LOCK_REQUESTS.replace('CREATE VIEW', 'CREATE OR REPLACE VIEW');
+const HOLDS = LOCK_HOLDS.replace('CREATE VIEW', 'CREATE OR REPLACE VIEW').replace(
+  `'revoked'`,
+  `'revoked', 'maxHoldMs'`,
+);
 const IS_MOVED = 'r.attached_to <> r.lease';
 const HAS_DELAY = 'latchkey.number_at(r.value, 40) > 0';
 
@@ -31,6 +36,7 @@ const UPDATE = `
   DO $update$ DECLARE kept text; BEGIN
     SET LOCAL lock_timeout = '50ms';
     ${keepingOptions('lock_requests', REQUESTS.replace(IS_MOVED, `${IS_MOVED} AND ${HAS_DELAY}`))};
+    ${keepingOptions('lock_holds', HOLDS)};
     ${keepingOptions('leases', LEASES)};
     COMMENT ON VIEW latchkey.lock_requests IS ${MARK};
   EXCEPTION WHEN OTHERS THEN NULL;
@@ -43,6 +49,6 @@ export async function updateViews({ client, url }: StoreConnection): Promise<voi
   if (rows[0]?.isOld === true)
     warnOnce(
       url,
-      'could not update the views latchkey.lock_requests and latchkey.leases, so SQL shows a timed lock as "delayed"; start a process as their owner while no transaction reads them',
+      'could not update the views latchkey.lock_requests, latchkey.lock_holds and latchkey.leases, so SQL may show a timed lock as "delayed", and no end_reason for maxHoldMs; start a process as their owner while no transaction reads them',
     );
 }

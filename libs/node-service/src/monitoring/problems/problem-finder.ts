@@ -11,7 +11,7 @@ import type { Finding } from './finding.js';
 import { HandOvers } from './hand-overs.js';
 import { idleElections } from './idle-elections.js';
 import { PastWaits } from './past-waits.js';
-import { isLockOfOnce, overrunLock, stuckLock, type LockParts } from './stuck-locks.js';
+import { overrunLock, stuckLock, type LockParts } from './stuck-locks.js';
 import { casesOf, isRejecting, settingFinding, type SettingParts } from './unused-settings.js';
 
 const SAMPLE_MS = 5_000;
@@ -49,8 +49,6 @@ export class ProblemFinder {
     const waits = new PastWaits(reader);
     const reports = (this.reports = new ClientReports({ reader, clock, waits, peers: node.peers, connectedPeers }));
     this.handOvers = new HandOvers(clock);
-    locks.hasOverrun = (name, token) =>
-      !isLockOfOnce(name) && (reports.overruns.get(name)?.tokens.includes(token) ?? false);
     const sessionStartsMs = new Map<LeaseId, number>();
     this.parts = { reader, clock, locks, waits, reports, sessionStartsMs, longHolds: longHolds.map(bytesOfText) };
     node.state.onApplyInParts((result, proposedAtMs) => {

@@ -33,7 +33,7 @@ const isExempt = ({ longHolds }: LockParts, name: string): boolean =>
   (isLockOfJob(name) && !name.startsWith(ONCE)) || longHolds.some((each) => name.startsWith(each));
 
 /** A `runOnce` has no `maxHoldMs`, so a hold of its lock fails only by a throw. */
-export const isLockOfOnce = (name: string): boolean => name.startsWith(ONCE);
+const isLockOfOnce = (name: string): boolean => name.startsWith(ONCE);
 
 /** The token keeps a command that is pasted late from evicting a healthy successor. */
 const unlock = ({ name, record }: Claim): string =>
@@ -154,7 +154,7 @@ export function overrunLock(parts: LockParts, name: string): Finding | null {
   );
   const failed = holds
     .slice(inTime + 1)
-    .filter(({ reason }) => reason === 'released')
+    .filter(({ reason }) => reason === 'released' || reason === 'maxHoldMs')
     .reverse();
   if (failed.length < FAILURES_IN_A_ROW) return null;
   return findingOf(name, () => ({
