@@ -16,6 +16,7 @@ import { endpointOf, TestNode } from '../../libs/testing/src/test-node.js';
 export const ADMIN_TOKEN = 'the-bootstrap-token-of-this-cluster';
 export const ADMIN: Principal = principalOf({ token: ADMIN_TOKEN });
 
+const CLIENTS = new WeakMap<Latchkey, TestClient>();
 const MEMBERS = ['n1', 'n2', 'n3'].map(nodeId);
 
 class LossyNetwork extends PeerNetwork {
@@ -96,9 +97,19 @@ export class ServiceCluster {
     wait = (opened: Promise<unknown>): Promise<unknown> => this.settle(opened),
   ): Promise<Latchkey> {
     const parts = { clock: this.clock, nodes: this.nodes, newLeaseId, random: () => 0 };
-    const { core } = new TestClient(parts, readSettings({ endpoints: ids.map(endpointOf) }));
-    await wait(core.open());
-    return new Latchkey(core);
+    const client = new TestClient(parts, readSettings({ endpoints: ids.map(endpointOf) }));
+    await wait(client.core.open());
+    const latchkey = new Latchkey(client.core);
+    CLIENTS.set(latchkey, client);
+    return latchkey;
+  }
+
+  /** Ends a client as a crash does, so its session expires. */
+  kill(client: Latchkey): void {
+    CLIENTS.get(client)?.partition();
+    CLIENTS.get(client)
+      ?.core.close()
+      .catch(() => undefined);
   }
 
   /** One log entry, proposed at n1. */

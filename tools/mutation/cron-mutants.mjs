@@ -270,8 +270,8 @@ export const CRON_MUTANTS = [
     id: 'once-runs-without-the-lock',
     breaks: 'two callers run the function together',
     file: 'apps/sdk/src/once/run-once.ts',
-    find: '() => callJob(work, held)',
-    replace: '() => entry.release().then(() => callJob(work, held))',
+    find: '() => callJob(work, Object.assign(held, { progress }))',
+    replace: '() => entry.release().then(() => callJob(work, Object.assign(held, { progress })))',
     tests: ['apps/sdk/src/once/run-once.isolated.test.ts'],
   },
   {

@@ -31,4 +31,5 @@ export type { Connection, ConnectionListener, Connector } from './ports/connecto
 export type { Heartbeat } from './ports/heartbeat.js';
 export { MainThreadHeartbeat } from './session/main-thread-heartbeat.js';
 export { GLOBAL_CLOCK } from './waiting/job-clock.js';
+export { clusterNowMs } from './jobs/corrected-clock.js';
 export { addGrantCommands } from './jobs/grant-commands.js';

@@ -236,7 +236,7 @@ export class Latchkey implements AsyncDisposable {
     const deadlineMs = this.core.deadlineMs();
     heartbeatStarter.start();
     const response = await this.core.requests.call({ op: 'status' }).then(
-      (node) => ({ node }),
+      ({ nowMs: _nowMs, ...node }) => ({ node }),
       (error: Error) => ({ node: null, error }),
     );
     const { node } = response;

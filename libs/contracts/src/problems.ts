@@ -4,7 +4,7 @@ export type ProblemKind = (typeof PROBLEM_KINDS)[number];
 /** How long a lock may grant nothing, and an instance may stay behind its settings, before that is a problem. */
 export const PROBLEM_AFTER_MS = 60_000;
 
-/** How often a client repeats the report of a function that outlives its leadership. */
+/** How often a client repeats the report of a function that outlives its leadership, or of a `runOnce` that goes on. */
 export const UNRETURNED_REPORT_MS = 10_000;
 
 /** Something that keeps an application from working. Applications chose parts of each text. */
@@ -15,8 +15,10 @@ export type Problem = {
   readonly cause: string;
   /** A line for each holder, each reason that instances give, or each further fault. */
   readonly details: readonly string[];
-  /** The command that ends the problem, or shows more of it. */
+  /** Ends the problem. If there is a `remedy`, it only shows more. */
   readonly command: string;
+  /** What a person must do, if no command ends the problem. */
+  readonly remedy?: string;
 };
 
 export type ProblemList = {

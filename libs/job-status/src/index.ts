@@ -9,6 +9,7 @@ export {
   type PartitionStatus,
 } from './group-status.js';
 export { movePartition, type MoveOptions, type MoveResult } from './move-partition.js';
+export { needsRerun, repairOfGroup, repairOfJob, type Repair } from './repairs.js';
 export { ControlError, requesterOf } from './control-store.js';
 export type { ControlOptions, ControlStore, KeyChange, KeyWrite } from './control-store.js';
 export {

@@ -10,6 +10,7 @@ export type KeyRecord = {
   readonly value?: string | undefined;
   readonly createRevision: number;
   readonly modRevision: number;
+  readonly updatedAtMs?: number;
 };
 type Range = { readonly from: string; readonly to: string; readonly keysOnly?: boolean; readonly revision?: number };
 type Page = { readonly revision: number; readonly records: readonly KeyRecord[]; readonly more: boolean };

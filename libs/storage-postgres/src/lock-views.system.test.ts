@@ -1,7 +1,7 @@
 // @module-tag postgres
 import { expect, it, onTestFinished } from 'vitest';
 import { enter, evict, grant, lease } from '../../state-machine/src/test-support/commands.js';
-import { expire, lockEnter, lockLeave, timedEnter } from '../../state-machine/src/test-support/lock-commands.js';
+import { expire, lockEnter, timedEnter } from '../../state-machine/src/test-support/lock-commands.js';
 import { TestMachine } from '../../state-machine/src/test-support/test-machine.js';
 import { AddLockViews1766500000000 } from './migrations/1766500000000-add-lock-views.js';
 import { revertMigrations } from './test-support/older-database.js';

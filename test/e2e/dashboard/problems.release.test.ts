@@ -1,4 +1,5 @@
 // @module-tag chromium
+import { STALLED_LABEL } from '@latchkey/contracts';
 import { connect, type Latchkey } from '@latchkey/sdk';
 import { it, onTestFinished } from 'vitest';
 import { ServerCluster } from '../../support/server-cluster.js';
@@ -67,6 +68,20 @@ it('shows each kind of problem, however many another kind has', { timeout: 60_00
   await ui.shows('12 problems');
   await ui.shows('1–5 of 11');
   await ui.link('Open the namespace').waitFor();
+  await ui.expectAccessible();
+  await ui.page.close();
+});
+
+it('warns of a blocked leader on the page of its election', { timeout: 60_000 }, async () => {
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  const labels = { [STALLED_LABEL]: '2020-01-01T00:00:00Z' };
+  await using client = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 120_000, labels });
+  await client.election('outbox').campaign(null);
+  const ui = await Dashboard.open(`${cluster.url('n1')}/ui/`);
+  await ui.link('Open the election').click();
+  await ui.shows('The main thread of its leader has been blocked');
+  await ui.shows('main thread blocked');
+  await ui.shows('What does: restart that instance');
   await ui.expectAccessible();
   await ui.page.close();
 });

@@ -7,8 +7,10 @@ import { chances } from '../../support/chances.js';
 import { environmentNumber } from '../../support/environment-number.js';
 import { ServiceCluster } from '../../support/service-cluster.js';
 import { NODES } from './fleet.js';
-import { STORIES, type Stage } from './stories.js';
+import { RESTART_STORIES } from './restart-stories.js';
+import { STORIES as OTHER_STORIES, type Stage } from './stories.js';
 
+const STORIES = [...OTHER_STORIES, ...RESTART_STORIES];
 const SEEDS = Array.from({ length: environmentNumber('PROBLEM_SEEDS', 2) }, (_, index) => 1 + index);
 const NOTICED_MS = 100_000;
 const LOOK_MS = 5_000;
@@ -46,6 +48,7 @@ it.each(SEEDS)(
       chance,
       sleep,
       connect,
+      kill: (client) => cluster.kill(client),
       hang,
       label,
       isBroken: () => isBroken,
@@ -57,8 +60,8 @@ it.each(SEEDS)(
     const listAt = (id: string): Map<string, string> =>
       new Map(
         atOnce(cluster.at(id).problems.find()).findings.map(({ kind, name, describe }) => {
-          const { cause, details, command } = describe(() => true);
-          return [`${kind} ${name}`, [cause, ...details, command].join('\n')];
+          const { cause, details, remedy = [], command } = describe(() => true);
+          return [`${kind} ${name}`, [cause, details, remedy, command].flat().join('\n')];
         }),
       );
 
@@ -82,9 +85,30 @@ it.each(SEEDS)(
     isBroken = false;
     repair();
     await clock.advance(RECOVERED_MS);
+    const slow = STORIES.flatMap(({ entry, isSlowToEnd }) => (isSlowToEnd ? [entry] : []));
+    for (const id of NODES) expect(slow).toEqual(expect.arrayContaining([...listAt(id).keys()]));
+    await clock.advance(RECOVERED_MS);
     for (const id of NODES) expect(listAt(id)).toEqual(new Map());
   },
 );
+
+it('gives a runOnce ten minutes if nobody waits, and with a waiter three times its previous run', async () => {
+  const cluster = await new ServiceCluster({}, 'manual').start();
+  const { clock } = cluster;
+  const { problems } = cluster.at('n1');
+  problems.start();
+  const [a, b] = [await cluster.connect(NODES), await cluster.connect(NODES)];
+  const listedAfter = (ms: number): Promise<string[]> =>
+    clock.advance(ms).then(() => atOnce(problems.find()).findings.map(({ name }) => name));
+  const hang = (): Promise<void> => new Promise(() => undefined);
+  void a.runOnce('lone', hang);
+  void a.runOnce('report', () => new Promise<void>((end) => void clock.setTimer(100_000, end)), { forMs: 1 });
+  await clock.advance(110_000);
+  for (const client of [a, b]) void client.runOnce('report', hang, { forMs: 1 });
+  expect(await listedAfter(290_000)).toEqual([]);
+  expect(await listedAfter(25_000)).toEqual(['report']);
+  expect(await listedAfter(190_000)).toEqual(['lone', 'report']);
+});
 
 it.each([
   [10, 'maxHoldMs'],

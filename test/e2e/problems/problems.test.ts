@@ -49,7 +49,9 @@ it('has one list in the route, the metrics, the CLI and doctor, whose command en
   const { code, stdout } = await runCli(endpoints, ['problems']);
   expect(code).toBe(1);
   expect(stdout).toMatch(/^setting billing: 1 instance rejects .*\n {2}billing@.*: .*limit must not be negative/);
-  expect(stdout).toContain('no \\x1b[31mbank\n  -> latchkey jobs invoices');
+  expect(stdout).toContain('no \\x1b[31mbank\n');
+  expect(stdout).toContain('  -> latchkey jobs invoices --rerun');
+  expect(stdout).toContain('To see more: latchkey partitions feeds');
   const doctor = await runCli(endpoints, ['doctor']);
   expect(doctor.stdout).toContain('3 problems. Run "latchkey problems".');
   expect(doctor.stdout).not.toContain('no problems found');
@@ -60,7 +62,7 @@ it('has one list in the route, the metrics, the CLI and doctor, whose command en
   await expect.poll(async () => namesOf(await listOf(cluster.url('n2')))).not.toContain('setting billing');
 });
 
-it('blames the layer with the bad value, and offers a rollback after several changes', async () => {
+it('blames the layer with the bad value, and takes back only that value', async () => {
   await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
   const client = await connect({ endpoints: cluster.endpoints, sessionTtlMs: 120_000 });
   onTestFinished(() => client.close());
@@ -69,10 +71,10 @@ it('blames the layer with the bad value, and offers a rollback after several cha
   await client.config('shared').set('limit', -1, { force: true });
   await client.config('shop').set('colour', 'red');
   await client.config('shared').set('region', 'eu');
-  const command = expect.stringMatching(/^latchkey config rollback shared --to \d+ --dry-run$/);
+  const command = expect.stringMatching(/^latchkey config undo shared\/limit --revision \d+$/);
   await expect.poll(() => listOf(cluster.url('n1'))).toMatchObject({ problems: [{ name: 'shared', command }] });
   const offered = (await listOf(cluster.url('n1'))).problems[0]?.command ?? '';
-  expect((await runCli(cluster.endpoints, offered.split(' ').slice(1, -1))).code).toBe(0);
+  expect((await runCli(cluster.endpoints, offered.split(' ').slice(1))).code).toBe(0);
   await expect.poll(() => listOf(cluster.url('n1'))).toMatchObject({ problems: [], complete: true });
 });
 

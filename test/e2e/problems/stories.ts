@@ -7,6 +7,7 @@ export type Stage = {
   readonly chance: (below: number) => number;
   readonly sleep: (ms: number) => Promise<void>;
   readonly connect: () => Promise<Latchkey>;
+  readonly kill: (client: Latchkey) => void;
   /** Resolves when the fault is repaired. */
   readonly hang: Promise<void>;
   readonly isBroken: () => boolean;
@@ -15,9 +16,11 @@ export type Stage = {
   readonly label: (client: Latchkey, labels: Record<string, string>) => Promise<unknown>;
   readonly wallTimeMs: () => number;
 };
-type Story = {
+export type Story = {
   readonly entry: string | null;
-  /** Matches its cause, details and command, each on a line. */
+  /** It goes only when a successor has outlived those that failed. */
+  readonly isSlowToEnd?: true;
+  /** Matches its cause, details, remedy and command, each on a line. */
   readonly says?: RegExp;
   readonly play: (stage: Stage, a: Latchkey, b: Latchkey) => unknown;
 };
@@ -130,7 +133,7 @@ export const STORIES: readonly Story[] = [
   { entry: null, play: ({ hang }, a) => a.runOnce('backfill', () => hang) },
   {
     entry: 'election outbox',
-    says: /nobody leads[^]*restart .*\nrestart /,
+    says: /nobody leads.*\n.* cannot campaign.*\n.* cannot campaign.*\nrestart /,
     play: leadersOf('outbox', ({ hang }) => hang),
   },
   {

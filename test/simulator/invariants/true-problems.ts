@@ -3,6 +3,7 @@ import { PROMISED, textOf, type JobTruth, type Replica, type Run, type Shown } f
 import type { Report } from './invariant.js';
 
 const RETRY_LAPSE_MS = 30_000;
+const LONG_RUN_MS = 60_000;
 const BLOCKED_MS = 60_000;
 /** A function gets up to 10 s to return after it has lost its lock. */
 const STRAY_MS = 11_000;
@@ -44,10 +45,12 @@ function verdictsOf(truth: JobTruth): Record<Exclude<JobProblem['kind'], 'missed
     ],
     overdue: [
       !isPaused && timetables.some(({ next }) => next(sinceMs) < nowMs),
-      running !== undefined &&
-        truth.schedules
-          .during(nowMs)
-          .some(({ timetable }) => timetable.next(Math.max(running.fireMs, askedAtMs - slackMs)) < nowMs),
+      // `long-runs.test.ts` has the rule for a run that is unusually long.
+      (timeoutMs === Infinity && askedAtMs + LONG_RUN_MS - slackMs < nowMs) ||
+        (running !== undefined &&
+          truth.schedules
+            .during(nowMs)
+            .some(({ timetable }) => timetable.next(Math.max(running.fireMs, askedAtMs - slackMs)) < nowMs)),
     ],
     blocked: [isBlocked, false],
     failed: [hasFailed, mayHaveFailed || (running?.call?.timedOutAtMs ?? null) !== null],

@@ -77,7 +77,7 @@ function Entry({ problem }: { readonly problem: Problem }): ReactNode {
 
 type DetailsProps = { readonly problem: Problem; readonly children?: ReactNode };
 
-function Details({ problem: { details, command }, children }: DetailsProps): ReactNode {
+function Details({ problem: { details, command, remedy }, children }: DetailsProps): ReactNode {
   return (
     <>
       {details.map((detail, index) => (
@@ -85,15 +85,21 @@ function Details({ problem: { details, command }, children }: DetailsProps): Rea
           {detail}
         </Text>
       ))}
+      {remedy !== undefined && (
+        <Text size="sm" fw={500}>
+          No command ends this. What does: {remedy}
+        </Text>
+      )}
       <Group gap="xs">
         {children}
+        {remedy !== undefined && <Text size="sm">To see more:</Text>}
         <Code className="wrap">{command}</Code>
       </Group>
     </>
   );
 }
 
-/** For the page of a lock or a namespace. Nothing unless it is on the list. */
+/** For the page of a lock, an election or a namespace. Nothing unless it is on the list. */
 export function ProblemNotice({ kind, name }: Pick<Problem, 'kind' | 'name'>): ReactNode {
   const problem = useProblemsOf(kind).get(name);
   if (problem === undefined) return null;

@@ -1,9 +1,12 @@
-import type { QueueEntrySummary } from '@latchkey/contracts';
+import type { QueueEntrySummary, STALLED_LABEL } from '@latchkey/contracts';
 import { Group, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { formatDuration } from '@latchkey/text';
 import { Tag } from '../components/tones.js';
 import { InstanceName } from '../instances/instance-name.js';
+
+/** The dashboard imports only types of the contracts. */
+const STALLED: typeof STALLED_LABEL = 'latchkey/stalled-since';
 
 type Props = Pick<QueueEntrySummary, 'owner' | 'lease' | 'instance'> & Partial<QueueEntrySummary>;
 
@@ -31,6 +34,7 @@ export function Owner({
         )}
         {instance !== null && <InstanceName {...instance} lease={lease} />}
       </div>
+      {instance?.labels[STALLED] !== undefined && <Tag tone="bad">main thread blocked</Tag>}
       {typeof identity === 'string' && <Tag tone="accent">{identity}</Tag>}
       {mode === 'shared' && <Tag tone="plain">shared</Tag>}
       {mode === 'semaphore' && <Tag tone="plain">{weight === 1 ? '1 permit' : `${weight} permits`}</Tag>}

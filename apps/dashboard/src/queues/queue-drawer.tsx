@@ -17,6 +17,8 @@ import { Owner } from './owner.js';
 import { Timeline } from './timeline.js';
 import { WORDING } from './wording.js';
 
+const ONCE = 'once/';
+
 export function QueueDrawer({ space, name }: { readonly space: WireQueueSpace; readonly name: string }): ReactNode {
   const query = useLive<QueueDetail>('browse/queue', { space, name });
   const [target, setTarget] = useState<QueueEntrySummary | null>(null);
@@ -32,7 +34,8 @@ export function QueueDrawer({ space, name }: { readonly space: WireQueueSpace; r
     >
       <Stack>
         <FreshnessNotice />
-        {space === 'locks' && <ProblemNotice kind="lock" name={name} />}
+        <ProblemNotice kind={space === 'locks' ? 'lock' : 'election'} name={name} />
+        {space === 'locks' && name.startsWith(ONCE) && <ProblemNotice kind="once" name={name.slice(ONCE.length)} />}
         <Loaded query={query}>
           {(queue) => (
             <>

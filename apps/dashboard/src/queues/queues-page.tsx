@@ -23,7 +23,7 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
   const search = typed.trim();
   const { name: selected } = useRoute();
   const words = WORDING[space];
-  const stuck = useProblemsOf('lock');
+  const stuck = useProblemsOf(space === 'locks' ? 'lock' : 'election');
   // The members of a group queue for its locks in order to take over.
   const isStandby = (name: string): boolean => space === 'locks' && name.startsWith(PARTITIONS);
   const empty =
@@ -53,9 +53,7 @@ export function QueuesPage({ space }: { readonly space: WireQueueSpace }): React
               rows={queues}
               keyOf={({ name }) => name}
               columns={{
-                Name: (queue) => (
-                  <Name space={space} queue={queue} isStuck={space === 'locks' && stuck.has(queue.name)} />
-                ),
+                Name: (queue) => <Name space={space} queue={queue} isStuck={stuck.has(queue.name)} />,
                 [words.holder]: ({ holders: [first], holderCount }: QueueSummary) =>
                   first && (
                     <Group gap={6}>
@@ -94,7 +92,7 @@ type NameProps = { readonly space: WireQueueSpace; readonly queue: QueueSummary;
 function Name({ space, queue: { name, partitionCount }, isStuck }: NameProps): ReactNode {
   return (
     <>
-      <NameLink page={space} name={name} /> {isStuck && <Tag tone="bad">stuck</Tag>}
+      <NameLink page={space} name={name} /> {isStuck && <Tag tone="bad">{space === 'locks' ? 'stuck' : 'problem'}</Tag>}
       {partitionCount !== undefined && (
         <Anchor display="block" size="xs" href={hrefOf('jobs', name.slice(PARTITIONS.length))}>
           and {counted(partitionCount, 'partition')}

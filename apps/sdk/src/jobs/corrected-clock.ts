@@ -1,4 +1,5 @@
 import type { ClientCore } from '../client-core.js';
+import { CORES } from '../client-internals.js';
 import type { Clock } from '../ports/clock.js';
 import { GLOBAL_CLOCK, type JobClock } from '../waiting/job-clock.js';
 import { perClient } from './per-client.js';
@@ -29,6 +30,11 @@ export class CorrectedClock implements JobClock {
   readonly nowMs = (): number => this.#correctedMs() ?? this.own.nowMs();
   readonly sleep: JobClock['sleep'] = (ms, signal) => this.own.sleep(ms, signal);
 
+  /** Whether only the machine's clock is known, and no test moves it. */
+  get isUnchecked(): boolean {
+    return this.#offsetMs === null && !areTimersFake();
+  }
+
   /** A disagreement needs new stamps, because the leader's clock may be the wrong one, or the machine may have slept. */
   get needsStamp(): boolean {
     return this.#offsetMs === null || this.#correctedMs() !== null;
@@ -53,3 +59,18 @@ export class CorrectedClock implements JobClock {
 export const jobClockOf: (core: ClientCore) => JobClock = perClient(
   ({ platform }) => platform.jobClock ?? new CorrectedClock(platform.clock),
 );
+
+/** As `jobClockOf`, also for a client that schedules no job. A wrong clock would invent missed runs, and a control would store them. */
+export async function clusterClockOf(core: ClientCore): Promise<() => number> {
+  const clock = jobClockOf(core);
+  if (!(clock instanceof CorrectedClock) || !clock.isUnchecked) return clock.nowMs;
+  const sentMs = Date.now();
+  const { nowMs = sentMs } = await core.requests.call({ op: 'status' });
+  const skewMs = nowMs < sentMs - MAX_SKEW_MS || nowMs > Date.now() + MAX_SKEW_MS ? nowMs - Date.now() : 0;
+  return () => Date.now() + skewMs;
+}
+
+export async function clusterNowMs(client: object): Promise<number> {
+  const core = CORES.get(client);
+  return core === undefined ? Date.now() : (await clusterClockOf(core))();
+}

@@ -5,7 +5,7 @@ import { ClientClosedError, errorFromBody, UnavailableError } from '../errors/la
 import { compare } from '../kv/comparison.js';
 import { operation } from '../kv/operation.js';
 import { toText } from '../kv/text-codec.js';
-import { jobClockOf } from './corrected-clock.js';
+import { clusterClockOf } from './corrected-clock.js';
 
 export const rangeReaderOf =
   ({ requests }: ClientCore): RangeReader =>
@@ -54,7 +54,7 @@ export async function withControlStore<Result>(
     return await control({
       read: rangeReaderOf(core),
       commit: (change) => commitChange(core, change),
-      nowMs: jobClockOf(core).nowMs,
+      nowMs: await clusterClockOf(core),
       sleep: async (ms) => {
         if (!(await sleeps.sleep(ms))) throw new ClientClosedError();
       },

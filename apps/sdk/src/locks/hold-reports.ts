@@ -19,6 +19,13 @@ type Parts = {
   readonly sessions: Pick<SessionKeeper, 'live'>;
 };
 
+function endOf(running: Promise<unknown>): AbortSignal {
+  const returned = new AbortController();
+  const end = (): void => returned.abort(null);
+  running.then(end, end);
+  return returned.signal;
+}
+
 /** Tells the cluster what only this client knows about a hold, for the list of problems. */
 export class HoldReports {
   /** The refusals that were reported in this period. */
@@ -48,11 +55,17 @@ export class HoldReports {
 
   /** Reports a leader's function for as long as it outlives its signal, or until `stopping` aborts. */
   async untilReturned(hold: Hold, running: Promise<unknown>, stopping: AbortSignal): Promise<void> {
-    const returned = new AbortController();
-    const end = (): void => returned.abort(null);
-    running.then(end, end);
-    while ((await this.parts.sleeps.sleep(UNRETURNED_REPORT_MS, returned.signal)) && !stopping.aborted)
+    const returned = endOf(running);
+    while ((await this.parts.sleeps.sleep(UNRETURNED_REPORT_MS, returned)) && !stopping.aborted)
       this.send('unreturned', hold);
+  }
+
+  /** Reports for how long a function of `runOnce` is still known to be healthy, until it ends. Null: nothing is known. */
+  async whileWorking(hold: Hold, running: Promise<unknown>, untilMs: () => number | null): Promise<void> {
+    for (const returned = endOf(running); await this.parts.sleeps.sleep(UNRETURNED_REPORT_MS, returned);) {
+      const knownMs = untilMs();
+      if (knownMs !== null) this.send('working', hold, Math.max(0, knownMs - this.parts.clock.nowMs()));
+    }
   }
 
   send(event: RequestOf<'holdReport'>['event'], hold: Hold, limitMs?: number): void {

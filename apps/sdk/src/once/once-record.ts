@@ -11,6 +11,8 @@ export type OnceRecord = {
   readonly runOnce: true;
   readonly instance: InstanceInfo | null;
   readonly forMs: number | null;
+  /** How long the function ran, if that was long. */
+  readonly tookMs?: number;
   readonly result?: unknown;
   /** Why there is no result, although the function returned one. */
   readonly resultError?: string;

@@ -1,4 +1,4 @@
-import { jobResources, type InstanceInfo } from '@latchkey/contracts';
+import { jobResources, PROBLEM_AFTER_MS, type InstanceInfo } from '@latchkey/contracts';
 import type { ClientCore } from '../client-core.js';
 import {
   DeadlockError,
@@ -26,9 +26,14 @@ import { ExpiredRecords } from './expired-records.js';
 import { readOnceRecord, storableResult, type OnceRecord } from './once-record.js';
 
 const RETRY_DELAY_MS = 250;
+/** A run is late if it takes this many times as long as the previous one. */
+const LATE_FACTOR = 3;
 const MAX_FOR_MS = 3_650 * 24 * 60 * 60 * 1_000;
 
-export type RunOnceContext = LockContext;
+export type RunOnceContext = LockContext & {
+  /** Call it whenever the work has advanced. `latchkey problems` then takes a long run for a hung one only after a minute without a call. */
+  readonly progress: () => void;
+};
 
 /** The success that made a call skip its function. */
 export type RecordedRun = {
@@ -101,12 +106,8 @@ export class OnceRunner {
       const arrivedAtMs = queued.updatedAt.getTime();
       if (latest !== null && (latest.modRevision !== stored?.modRevision || arrivedAtMs < expiryMs(latest, forMs)))
         return skip(latest, options);
-      const result = await callFunction(core.work, key, entry, () => callJob(work, held)).catch((error: unknown) => {
-        const loss = entry.checkLoss();
-        if (!held.signal.aborted) core.queues.reports.send('failed', entry.parts);
-        throw loss === null ? error : afterThrow(error, loss, held.signal);
-      });
-      const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...storableResult(result) };
+      const { result, ...took } = await this.#call(entry, held, work, latest);
+      const record: OnceRecord = { runOnce: true, instance: core.instance, forMs, ...took, ...storableResult(result) };
       await this.#store(entry, record, signal).catch((error: Error) => Promise.reject(afterRun(error, { result })));
       if (forMs !== null) await this.#expired.sweepBeside(key, { atMs: arrivedAtMs, revision: queued.modRevision });
       return record.resultError === undefined ? record : { ...record, result };
@@ -126,6 +127,29 @@ export class OnceRunner {
         });
       if (record !== null) return record;
     }
+  }
+
+  /** Calls the function, and tells the cluster what distinguishes a long run from one that hangs. */
+  async #call(
+    entry: HeldEntry,
+    held: LockContext,
+    work: Work,
+    previous: KvEntry | null,
+  ): Promise<Pick<OnceRecord, 'result' | 'tookMs'>> {
+    const { core } = this;
+    const { clock } = core.platform;
+    const startMs = clock.nowMs();
+    let untilMs = previous && startMs + LATE_FACTOR * (readOnceRecord(previous).tookMs ?? 0);
+    const progress = (): void => void (untilMs = Math.max(untilMs ?? 0, clock.nowMs() + PROBLEM_AFTER_MS));
+    const running = callFunction(core.work, entry.name, entry, () => callJob(work, Object.assign(held, { progress })));
+    void core.queues.reports.whileWorking(entry.parts, running, () => untilMs);
+    const result = await running.catch((error: unknown) => {
+      const loss = entry.checkLoss();
+      if (!held.signal.aborted) core.queues.reports.send('failed', entry.parts);
+      throw loss === null ? error : afterThrow(error, loss, held.signal);
+    });
+    const tookMs = Math.round(clock.nowMs() - startMs);
+    return { result, ...(LATE_FACTOR * tookMs > PROBLEM_AFTER_MS && { tookMs }) };
   }
 
   /**

@@ -1,4 +1,11 @@
-import { CRON_CLAIMS, CRON_RECORDS, CronKeys, PartitionKeys, STALLED_LABEL } from '@latchkey/contracts';
+import {
+  CRON_CLAIMS,
+  CRON_RECORDS,
+  CronKeys,
+  PartitionKeys,
+  PROBLEM_AFTER_MS,
+  STALLED_LABEL,
+} from '@latchkey/contracts';
 import { bytesOfText, instanceOf, textOfBytes } from '@latchkey/node-service';
 import { prefixRange, type KeyRange, type KeyRecord, type StateReader } from '@latchkey/state-machine';
 import type { Item, Subject } from './messages.js';
@@ -65,13 +72,14 @@ export function* copyRecords(reader: StateReader, subject: Subject, isOverQuota:
     stored.reduce((sum, { value }) => sum + value.length, 0) > MAX_SUBJECT_BYTES;
   const leases = new Set<KeyRecord['leaseId']>();
   for (const records of isTooLarge ? [] : [stored, locks])
-    for (const { key, value, createRevision, modRevision, leaseId } of records) {
+    for (const { key, value, createRevision, modRevision, updatedAtMs, leaseId } of records) {
       leases.add(leaseId);
       yield {
         key: textOfBytes(key),
         value: records === locks ? '' : decoder.decode(value),
         createRevision,
         modRevision,
+        updatedAtMs,
       };
     }
   const instances = [...leases]
@@ -87,14 +95,16 @@ type Records = Readonly<Record<'stored' | 'locks', readonly KeyRecord[]>>;
 
 /** Key by key, because the folder also holds the history, the checkpoints, and the jobs whose names go on with a slash. */
 function recordsOfJob(reader: StateReader, name: string): Records {
-  const { records: _folder, history, checkpoints: _checkpoints, replicas, ...keys } = new CronKeys(name);
+  const { records: _folder, history, checkpoints, replicas, ...keys } = new CronKeys(name);
   const ranges = [...Object.values(keys).map(only), prefixRange(replicas)];
+  const locks = reader.queue('locks', keys.claim, 1).map(({ record }) => record);
+  // The history and the time of a checkpoint tell whether a long run is unusual.
+  const isLong = locks.some(({ updatedAtMs }) => Date.now() - updatedAtMs >= PROBLEM_AFTER_MS);
+  const saved = isLong ? read(reader, prefixRange(checkpoints), PAGE_SIZE) : [];
   // With `catchUp: 'all'`, only the history tells what replicas of 0.6 have left undone.
-  if (decoder.decode(read(reader, only(keys.summary), 1)[0]?.value).includes('"owed":')) ranges.push(only(history));
-  return {
-    stored: ranges.flatMap((range) => read(reader, range, MAX_SUBJECT_KEYS + 1)),
-    locks: reader.queue('locks', keys.claim, 1).map(({ record }) => record),
-  };
+  if (isLong || decoder.decode(read(reader, only(keys.summary), 1)[0]?.value).includes('"owed":'))
+    ranges.push(only(history));
+  return { stored: [...ranges.flatMap((range) => read(reader, range, MAX_SUBJECT_KEYS + 1)), ...saved], locks };
 }
 
 function recordsOfGroup(reader: StateReader, name: string): Records {

@@ -1,5 +1,5 @@
 // What a node and its thread for the state of jobs send each other.
-import type { GroupOptions, KeyRecord } from '@latchkey/job-status';
+import type { GroupOptions, KeyRecord, Repair } from '@latchkey/job-status';
 
 export type Subject = { readonly kind: 'job' | 'group'; readonly name: string };
 
@@ -23,6 +23,8 @@ export type Summary = Subject & {
   readonly lacksOnlyReplica: boolean;
   /** Why it needs attention, the most pressing first. Empty if its records cannot be understood. */
   readonly causes: readonly string[];
+  /** Absent if it needs no attention, or its records cannot be understood. */
+  readonly repair?: Repair;
   readonly samples: readonly Sample[];
 };
 

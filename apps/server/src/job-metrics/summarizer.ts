@@ -5,6 +5,8 @@ import {
   Ledger,
   readGroup,
   readLiveness,
+  repairOfGroup,
+  repairOfJob,
   statusOf,
   viewOf,
   type KeyRecord,
@@ -52,7 +54,10 @@ async function prepare(subject: Observation, records: readonly KeyRecord[]): Pro
   });
   if (kind === 'group') {
     const group = await readGroup(read, name, { instances, isOverQuota });
-    const summary = group && summaryOf(subject, GROUP_GAUGES, group);
+    const summary = group && {
+      ...summaryOf(subject, GROUP_GAUGES, group),
+      ...(group.needsAttention && { repair: repairOfGroup(group) }),
+    };
     return () => summary;
   }
   const view = viewOf(name, records, 0);
@@ -64,7 +69,10 @@ async function prepare(subject: Observation, records: readonly KeyRecord[]): Pro
   );
   const stalled = instances.find(({ lease }) => isHeld && holder?.key.includes(`/${lease}`));
   const stalledSinceMs = Date.parse(stalled?.labels[STALLED_LABEL] ?? '') || null;
-  return () => summaryOf(subject, JOB_GAUGES, statusOf(new Ledger(view, isAlive), nowMs, stalledSinceMs));
+  return () => {
+    const job = statusOf(new Ledger(view, isAlive), nowMs, stalledSinceMs);
+    return { ...summaryOf(subject, JOB_GAUGES, job), ...(job.needsAttention && { repair: repairOfJob(job, view) }) };
+  };
 }
 
 /** A time limit starts a thread, so the tasks share one. A task is given up only if it has had all of the time. */

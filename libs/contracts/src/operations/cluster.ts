@@ -154,5 +154,6 @@ export type ClusterHealthResult<Status = StatusResult> = {
 
 /** Members and leadership are managed over HTTP only, by the node service's `Administration`. */
 export const CLUSTER_OPERATIONS = {
-  status: read<NoFields, StatusResult>({}),
+  /** `nowMs`: the node's wall clock. Nodes of 1.0 send none. */
+  status: read<NoFields, StatusResult & { readonly nowMs?: number }>({}),
 };

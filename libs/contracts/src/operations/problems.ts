@@ -18,8 +18,9 @@ import { optional, read, type NoFields } from './operation.js';
  * - `refused`: a caller with `waitMs: 0` has failed on the hold. `tried`: a `tryAcquire` got null.
  * - `failed`: the hold has reached `maxHoldMs`, a leader or a `runOnce` has thrown, or a term made no progress for `limitMs`.
  * - `unreturned`: the leader's function goes on although its signal has aborted.
+ * - `working`: by its progress or its previous run, a function of `runOnce` is healthy for another `limitMs`.
  */
-const HOLD_EVENTS = ['refused', 'tried', 'failed', 'unreturned'] as const;
+const HOLD_EVENTS = ['refused', 'tried', 'failed', 'unreturned', 'working'] as const;
 
 /** What only a client knows, for the list of problems. Nodes keep it in memory, so it needs no log entry and no quota. */
 export const PROBLEM_OPERATIONS = {

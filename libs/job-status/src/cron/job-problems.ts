@@ -1,4 +1,4 @@
-import type { CronReplicaRecord } from '@latchkey/contracts';
+import { PROBLEM_AFTER_MS, type CronReplicaRecord } from '@latchkey/contracts';
 import { instanceText } from '@latchkey/text';
 import { ENDINGS, MAX_ATTEMPTS } from './outcomes.js';
 import { MAX_AHEAD_MS } from './fire-times.js';
@@ -11,6 +11,10 @@ import { timeText } from './schedules.js';
 
 /** How long replicas may have different expressions, as they do during a deploy. */
 export const DEPLOY_MS: number = 15 * 60_000;
+/** A run without `timeoutMs` probably hangs if it takes this many times as long as each success in the history. */
+const UNUSUAL_FACTOR = 10;
+/** The least that it gets after no, one and two successes. A longer history leaves a minute. */
+const GRACES_MS = [3_600_000, 600_000, 600_000];
 const MAX_NAMED_REPLICAS = 3;
 const MAX_NAMED_TIMES = 10;
 
@@ -55,6 +59,11 @@ export function problemsOf(job: JobFacts, ledger: Ledger, nowMs: number): readon
     );
   if (overdueSinceMs !== null)
     add('overdue', `is still running for ${fireTime}, past its fire time ${timeText(overdueSinceMs)}`);
+  else if (seemsHung(job, ledger, nowMs))
+    add(
+      'overdue',
+      `is still running for ${fireTime}, unusually long and without a new checkpoint; if that is normal, set timeoutMs`,
+    );
   if (view.claimMs > nowMs + MAX_AHEAD_MS)
     add('blocked', `skips all fire times until its run for ${timeText(view.claimMs)}; check the replicas' clocks`);
   // With `catchUp`, the latest fire time stands for those before it, so a person has nothing to do while it runs.
@@ -69,6 +78,19 @@ export function problemsOf(job: JobFacts, ledger: Ledger, nowMs: number): readon
   const ignoring = job.paused === null ? null : whoIgnoresControls(view);
   if (ignoring !== null) add('inconsistent', `is paused, but still runs on ${ignoring}`);
   return problems.sort((one, other) => JOB_PROBLEM_KINDS.indexOf(one.kind) - JOB_PROBLEM_KINDS.indexOf(other.kind));
+}
+
+/** The next fire time of a daily job would tell too late. */
+function seemsHung({ lastRun: run }: JobFacts, ledger: Ledger, nowMs: number): boolean {
+  if (run?.outcome !== 'running' || run.timeoutMs !== undefined) return false;
+  const { records, keys } = ledger.view;
+  const quietMs =
+    nowMs - Math.max(run.startedAtMs ?? nowMs, records.get(keys.checkpoints + run.fireTimeMs)?.updatedAtMs ?? 0);
+  if (quietMs < PROBLEM_AFTER_MS) return false;
+  const usualMs = ledger.runs.flatMap(({ outcome, startedAtMs, endedAtMs }) =>
+    outcome === 'succeeded' ? Number(endedAtMs) - startedAtMs : [],
+  );
+  return quietMs >= Math.max(GRACES_MS[usualMs.length] ?? 0, UNUSUAL_FACTOR * Math.max(0, ...usualMs));
 }
 
 /** The latest of each kind by name, and the others in one line. */

@@ -4,5 +4,9 @@ import { anyIdentity, type Handlers } from './handler.js';
 
 export const CLUSTER_HANDLERS = {
   // Scheduled, because one frame may hold a thousand status requests.
-  status: { needs: anyIdentity, respond: ({ status, clock }) => schedulerOf(clock).share(oneStep(status)) },
+  status: {
+    needs: anyIdentity,
+    respond: ({ status, clock }) =>
+      schedulerOf(clock).share(oneStep(() => ({ ...status(), nowMs: Math.round(clock.wallTimeMs()) }))),
+  },
 } satisfies Handlers<typeof CLUSTER_OPERATIONS>;

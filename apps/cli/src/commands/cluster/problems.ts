@@ -15,7 +15,7 @@ export function addProblemsCommand(program: Command, output: Output): void {
     .option('--all', `show more than ${MAX_SHOWN_OF_KIND} problems of a kind`)
     .summary('list the locks, elections, settings and jobs that keep an application from working')
     .description(
-      'Lists hung locks and leaders, rejected settings, and the jobs and partition groups that need attention, each with its cause and the next command. Exits with 1 if there is a problem, and with 3 if the list is empty but incomplete.',
+      'Lists hung locks and leaders, rejected settings, and the jobs and partition groups that need attention, each with its cause and what ends it. Exits with 1 if there is a problem, and with 3 if the list is empty but incomplete.',
     )
     .action(async ({ all = false }: { readonly all?: boolean }, command: Command) => {
       const options = globalOptions(command);
@@ -49,12 +49,13 @@ function linesOf(
 }
 
 const problemLines = (
-  { kind, name, cause, details, command }: Problem,
+  { kind, name, cause, details, command, remedy }: Problem,
   flags: readonly string[],
 ): readonly string[] => [
   `${kind} ${name}: ${cause}`,
   ...details.map((detail) => `  ${detail}`),
-  `  -> ${withFlags(command, flags)}`,
+  ...(remedy === undefined ? [] : [`  No command ends this. What does: ${remedy}`]),
+  `  ${remedy === undefined ? '->' : 'To see more:'} ${withFlags(command, flags)}`,
   '',
 ];
 

@@ -13,6 +13,7 @@ import {
   type JobStatus,
 } from '@latchkey/job-status';
 import { PermissionDeniedError, type Latchkey } from '@latchkey/sdk';
+import { clusterNowMs } from '@latchkey/sdk-core';
 import { formatDuration } from '@latchkey/text';
 import { CliError } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
@@ -51,7 +52,7 @@ export async function listJobs(
     ? grantedPrefixes([CRON_CLAIMS, CRON_RECORDS], options, output)
     : prefixesOf(latchkey, new CronKeys(name)));
   const source = { read: readerOf(latchkey), inspectLock: (lock: string) => latchkey.lock(lock).inspect() };
-  const jobs = await readJobs(source, prefixes, { nowMs: Date.now(), only: name });
+  const jobs = await readJobs(source, prefixes, { nowMs: await clusterNowMs(latchkey), only: name });
   if (name !== undefined && jobs.length === 0)
     throw new CliError(EXIT_CODE.notFoundOrHeld, `there is no job ${name}`, 'NOT_FOUND');
   const isOverQuota = (await latchkey.status()).node?.quota?.state === 'exceeded';

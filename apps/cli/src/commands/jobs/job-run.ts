@@ -1,29 +1,58 @@
 import type { Requester } from '@latchkey/contracts';
-import { outcomeText, runText, type ControlOptions, type JobRun } from '@latchkey/job-status';
-import type { JobHandle } from '@latchkey/sdk';
+import {
+  defaultFireMs,
+  needsRerun,
+  outcomeText,
+  readJobView,
+  runText,
+  type ControlOptions,
+  type JobRun,
+} from '@latchkey/job-status';
+import type { JobHandle, Latchkey } from '@latchkey/sdk';
+import { clusterNowMs } from '@latchkey/sdk-core';
 import { formatDuration } from '@latchkey/text';
 import { CliError, messageOf } from '../../cli-error.js';
 import { listenForInterrupt } from '../../processes/interrupt.js';
 import { EXIT_CODE } from '../../exit-code.js';
 import type { Output } from '../../output/output.js';
 import { printable } from '../../output/printable.js';
+import { readerOf } from './job-sources.js';
 
 const QUIET_MS = 1_000;
 
 export type JobCall = {
+  readonly latchkey: Latchkey;
   readonly job: JobHandle;
   readonly by: ControlOptions;
   readonly json: boolean;
   readonly output: Output;
 };
 
-/** `jobs <name> --run`. */
-export async function runAndWait(call: JobCall, fireTime: Date | undefined): Promise<void> {
+/** `jobs <name> --rerun`. It names each fire time, so that one that has succeeded meanwhile does not run again. */
+export async function rerun(call: JobCall): Promise<void> {
+  const { latchkey, job, json, output } = call;
+  const done = new Set<number>();
+  for (;;) {
+    const view = await readJobView(readerOf(latchkey), job.name);
+    const status = await job.status();
+    if (status === null) throw new CliError(EXIT_CODE.notFoundOrHeld, `there is no job ${job.name}`, 'NOT_FOUND');
+    const fireMs = needsRerun(status) ? defaultFireMs(view, await clusterNowMs(latchkey)) : null;
+    if (fireMs === null || done.has(fireMs)) break;
+    done.add(fireMs);
+    if (!(await runAndWait(call, new Date(fireMs)))) return;
+  }
+  if (done.size > 0) return;
+  if (json) output.json({ name: job.name, run: null });
+  else output.line(printable(`${job.name} has no fire time that needs another run`));
+}
+
+/** `jobs <name> --run`. False if the wait was interrupted. */
+export async function runAndWait(call: JobCall, fireTime: Date | undefined): Promise<boolean> {
   const { job, by, json, output } = call;
   const note = (text: string): void => {
     if (!json) output.note(printable(`latchkey: ${text}`));
   };
-  const askedAtMs = Date.now();
+  const askedAtMs = await clusterNowMs(call.latchkey);
   const interrupt = listenForInterrupt();
   const quiet = setTimeout(() => note(`waiting for a replica to start ${job.name}`), QUIET_MS);
   const ended = await job
@@ -46,11 +75,15 @@ export async function runAndWait(call: JobCall, fireTime: Date | undefined): Pro
       clearTimeout(quiet);
       interrupt.stopListening();
     });
-  if (ended !== null) return report(call, ended);
+  if (ended !== null) {
+    report(call, ended);
+    return true;
+  }
   const { run, message } = await whatRemains(call, askedAtMs);
   if (json) output.json({ name: job.name, run, message });
   note(`stopped waiting; ${message}`);
   output.exitWith(interrupt.exitCode() ?? EXIT_CODE.failure);
+  return false;
 }
 
 function report({ job: { name }, json, output }: JobCall, run: JobRun): void {

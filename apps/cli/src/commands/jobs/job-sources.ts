@@ -17,6 +17,7 @@ export const readerOf =
         key: entry.key,
         createRevision: entry.createRevision,
         modRevision: entry.modRevision,
+        updatedAtMs: entry.updatedAt.getTime(),
         value: entry.text(),
       })),
     };

@@ -11,10 +11,10 @@ import { printable } from '../../output/printable.js';
 import { globalOptions } from '../../client/global-options.js';
 import { withHistoryFlags } from '../../arguments/change-flags.js';
 import { historyText, listJobs } from './job-listing.js';
-import { runAndWait, type JobCall } from './job-run.js';
+import { rerun, runAndWait, type JobCall } from './job-run.js';
 import { authorOf } from './job-sources.js';
 
-const CONTROLS = ['run', 'pause', 'resume', 'dismiss', 'history', 'remove'] as const;
+const CONTROLS = ['run', 'rerun', 'pause', 'resume', 'dismiss', 'history', 'remove'] as const;
 type Control = (typeof CONTROLS)[number];
 type Flags = ControlOptions & Partial<Record<Control, true>> & { readonly fireTime?: Date };
 
@@ -30,6 +30,9 @@ export function addJobsCommand(program: Command, output: Output): void {
       '--fire-time <time>',
       'with --run: a past time, such as 2025-03-01T03:00:00Z (default: the latest that needs attention, or else the latest); with --dismiss: only this one',
       readFireTime,
+    )
+    .addOption(
+      controlOption('rerun', 'as --run, for each fire time that needs attention and no other, until one fails'),
     )
     .addOption(controlOption('pause', 'skip its fire times until --resume, also after deploys'))
     .addOption(
@@ -60,8 +63,9 @@ export function addJobsCommand(program: Command, output: Output): void {
         const job = latchkey.job(name);
         if (control === 'history') return showHistory(job, options.json, output);
         const by = { author: await authorOf(options, flags.author), comment: flags.comment };
-        const call: JobCall = { job, by, json: options.json, output };
-        if (control === 'run') return runAndWait(call, flags.fireTime);
+        const call: JobCall = { latchkey, job, by, json: options.json, output };
+        if (control === 'run') return void (await runAndWait(call, flags.fireTime));
+        if (control === 'rerun') return rerun(call);
         if (control === 'dismiss') return dismiss(call, flags.fireTime);
         return control === 'remove' ? remove(call) : pauseOrResume(call, control);
       }).catch((error: unknown) => rethrow(error, name, control));
@@ -81,7 +85,7 @@ function controlOf(flags: Flags): Control | undefined {
   if (flags.fireTime !== undefined && control !== 'run' && control !== 'dismiss')
     throw usageError('--fire-time needs --run or --dismiss');
   if ((flags.author ?? flags.comment) !== undefined && (control === undefined || control === 'history'))
-    throw usageError('--author and --comment need --run, --pause, --resume, --dismiss or --remove');
+    throw usageError('--author and --comment need --run, --rerun, --pause, --resume, --dismiss or --remove');
   return control;
 }
 

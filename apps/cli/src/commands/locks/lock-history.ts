@@ -4,13 +4,13 @@ import { INSTANCE_COLUMN } from '../../output/instance-text.js';
 import { formatTable } from '../../output/table.js';
 import { timedText } from './timed-text.js';
 
-export function historyTable(holds: readonly LockHold[]): string {
+export function historyTable(holds: readonly LockHold[], nowMs: number): string {
   return formatTable<LockHold>(
     [
       { heading: 'ACQUIRED', cell: ({ acquiredAtMs }) => new Date(acquiredAtMs).toISOString() },
       {
         heading: 'FOR',
-        cell: ({ acquiredAtMs, endedAtMs }) => formatDuration(Math.max(0, (endedAtMs ?? Date.now()) - acquiredAtMs)),
+        cell: ({ acquiredAtMs, endedAtMs }) => formatDuration(Math.max(0, (endedAtMs ?? nowMs) - acquiredAtMs)),
         align: 'right',
       },
       { heading: 'END', cell: (hold) => (hold.endReason ?? 'still held') + timedText(hold) },

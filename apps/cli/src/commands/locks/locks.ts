@@ -1,6 +1,7 @@
 import type { InstanceInfo, WireLock, WireQueueEntry } from '@latchkey/contracts';
 import { Option, type Command } from 'commander';
 import type { Latchkey } from '@latchkey/sdk';
+import { clusterNowMs } from '@latchkey/sdk-core';
 import { formatDuration } from '@latchkey/text';
 import { CliError } from '../../cli-error.js';
 import { EXIT_CODE } from '../../exit-code.js';
@@ -60,9 +61,11 @@ export function addLocksCommand(program: Command, output: Output): void {
         const selection = { name, prefix, json: options.json, serializable };
         if (history === true) {
           if (name === undefined) throw new CliError(EXIT_CODE.usage, '--history needs a lock name');
-          const holds = await withClient(options, (latchkey) => latchkey.lock(name).history());
+          const [holds, nowMs] = await withClient(options, (latchkey) =>
+            Promise.all([latchkey.lock(name).history(), clusterNowMs(latchkey)]),
+          );
           if (options.json) return output.json({ name, holds });
-          return output.line(holds.length === 0 ? `no recorded holds of ${name}` : historyTable(holds));
+          return output.line(holds.length === 0 ? `no recorded holds of ${name}` : historyTable(holds, nowMs));
         }
         return withClient(
           options,

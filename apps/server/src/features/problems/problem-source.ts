@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Inject, Injectable } from '@nestjs/common';
-import { PROBLEM_KINDS, type Problem, type ProblemList } from '@latchkey/contracts';
+import { CRON_CLAIMS, PROBLEM_KINDS, type Problem, type ProblemList } from '@latchkey/contracts';
 import {
   commandLine,
   type Finding,
@@ -124,6 +124,27 @@ function findingOf(summary: Summary): Finding {
     kind: kind === 'job' ? kind : 'partitions',
     name,
     needs: rangesToRead(summary).map((range) => ({ permission: 'read', range })),
-    describe: () => ({ cause, details, command: commandLine(kind === 'job' ? 'jobs' : 'partitions', name) }),
+    describe: () => ({ cause, ...adviceOf(summary, details) }),
+  };
+}
+
+function adviceOf(
+  { kind, name, repair = { remedy: 'delete or correct its keys' } }: Summary,
+  details: readonly string[],
+): Pick<Problem, 'details' | 'command' | 'remedy'> {
+  if ('remedy' in repair)
+    return { details, command: commandLine(kind === 'job' ? 'jobs' : 'partitions', name), ...repair };
+  const rerun = commandLine('jobs', name, '--rerun');
+  if (repair.hungToken === undefined)
+    return {
+      details: [...details, "the command runs it again; if the fault is in the job's code or lasts, fix that first"],
+      command: rerun,
+    };
+  return {
+    details: [
+      ...details,
+      'the command takes the lock from that run and starts another, so do not use it on a run that is only slow',
+    ],
+    command: `${commandLine('unlock', CRON_CLAIMS + name, `--fencing-token ${repair.hungToken}`)}; ${rerun}`,
   };
 }

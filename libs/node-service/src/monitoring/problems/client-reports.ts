@@ -1,15 +1,14 @@
-import type { RequestOf } from '@latchkey/contracts';
+import { UNRETURNED_REPORT_MS, type RequestOf } from '@latchkey/contracts';
 import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import type { LeaseId, Reader, StateReader } from '@latchkey/state-machine';
 import type { PeerVersions } from '../../cluster/upgrade/peer-versions.js';
 import { remember } from './finding.js';
+import type { LeaderTerms } from './leader-terms.js';
 import type { PastWaits } from './past-waits.js';
 
 /** As many as a lock's history has. */
 const MAX_OVERRUN_TOKENS = 100;
-/** Covers a campaign, and the pause before it. */
-const NEXT_TERM_MS = 15_000;
 
 /** Its names are byte strings. */
 type HoldReport = RequestOf<'holdReport'>;
@@ -21,6 +20,7 @@ type Parts = {
   readonly reader: StateReader;
   readonly clock: Clock;
   readonly waits: PastWaits;
+  readonly terms: LeaderTerms;
   readonly peers: Pick<PeerVersions, 'notify' | 'onNotice'>;
   readonly connectedPeers: () => readonly NodeId[];
 };
@@ -29,8 +29,8 @@ type Parts = {
 export class ClientReports {
   /** By lock: the holds that have reached `maxHoldMs`, or whose function of `runOnce` has thrown. */
   readonly overruns = new Map<string, Dated<{ readonly tokens: readonly number[] }>>();
-  /** By election: the terms in a row that have failed. A later one that lasts until `untilMs` has worked. */
-  readonly failedTerms = new Map<string, HoldReport & { readonly count: number; readonly untilMs: number }>();
+  /** By lock: until when its function of `runOnce` is known to be healthy. */
+  readonly working = new Map<string, { readonly fencingToken: number; readonly untilMs: number }>();
   /** By election and token. */
   readonly unreturned = new Map<string, Dated<HoldReport & { readonly name: string }>>();
   /** By session and view. */
@@ -64,13 +64,13 @@ export class ClientReports {
     if (space === 'locks' && event === 'failed') {
       const tokens = [...(this.overruns.get(name)?.tokens ?? []), fencingToken].slice(-MAX_OVERRUN_TOKENS);
       remember(this.overruns, name, { tokens, atMs });
+    } else if (event === 'working') {
+      // Progress may come just after a report.
+      remember(this.working, name, { fencingToken, untilMs: atMs + (limitMs && limitMs + UNRETURNED_REPORT_MS) });
     } else if (space === 'locks') {
       this.parts.waits.turnedAway(name, event === 'refused' ? 'waitedAtMs' : 'triedAtMs', atMs, fencingToken);
     } else if (event === 'failed') {
-      const last = this.failedTerms.get(name);
-      const count =
-        last !== undefined && atMs < last.untilMs ? last.count + Number(last.fencingToken !== fencingToken) : 1;
-      remember(this.failedTerms, name, { ...report, names: [], count, untilMs: atMs + 2 * limitMs + NEXT_TERM_MS });
+      this.parts.terms.failed(name, { fencingToken, lease: report.lease, limitMs: report.limitMs }, atMs);
     } else if (event === 'unreturned')
       remember(this.unreturned, `${name}/${fencingToken}`, { ...report, names: [], name, atMs });
   }

@@ -13,6 +13,10 @@ export type Finding = Pick<Problem, 'kind' | 'name'> & {
 export const REMEMBERED_MS = 600_000;
 /** Fewer holds or terms that fail in a row may be a passing fault. */
 export const FAILURES_IN_A_ROW = 3;
+/** A term or a process that lasts longer has done its work, however it ends. */
+export const SHORT_LIFE_MS = 120_000;
+/** When a successor has outlived those that failed after `tookMs`. The margin covers a campaign or a start. */
+export const hasWorkedAfterMs = (tookMs: number): number => 2 * tookMs + 15_000;
 const MAX_PROBLEM_DETAILS = 10;
 const MAX_REMEMBERED = 10_000;
 /** What a terminal, a page or a shell would change. The shells have no escape for it in common. */

@@ -6,10 +6,12 @@ import { queueNames } from '../../kv/pages.js';
 import type { LockView } from '../../locks/lock-view.js';
 import { bytesOfText } from '../../wire/key-text.js';
 import { ClientReports } from './client-reports.js';
+import { CrashLoops } from './crash-loops.js';
 import { failedStarts } from './failed-starts.js';
 import type { Finding } from './finding.js';
 import { HandOvers } from './hand-overs.js';
 import { idleElections } from './idle-elections.js';
+import { LeaderTerms } from './leader-terms.js';
 import { PastWaits } from './past-waits.js';
 import { overrunLock, stuckLock, type LockParts } from './stuck-locks.js';
 import { casesOf, isRejecting, settingFinding, type SettingParts } from './unused-settings.js';
@@ -33,6 +35,7 @@ export class ProblemFinder {
   readonly reports: ClientReports;
   readonly handOvers: HandOvers;
   private readonly parts: LockParts & SettingParts;
+  private readonly crashLoops: CrashLoops;
   private timer: Timer | null = null;
   private servedAtMs = -Infinity;
   private settledAtMs = Infinity;
@@ -47,16 +50,36 @@ export class ProblemFinder {
     const connectedPeers = (): ReturnType<ClusterNode['replica']['status']>['connectedPeers'] =>
       node.replica.status().connectedPeers;
     const waits = new PastWaits(reader);
-    const reports = (this.reports = new ClientReports({ reader, clock, waits, peers: node.peers, connectedPeers }));
+    const terms = new LeaderTerms(reader);
+    const reports = (this.reports = new ClientReports({
+      reader,
+      clock,
+      waits,
+      terms,
+      peers: node.peers,
+      connectedPeers,
+    }));
     this.handOvers = new HandOvers(clock);
     const sessionStartsMs = new Map<LeaseId, number>();
-    this.parts = { reader, clock, locks, waits, reports, sessionStartsMs, longHolds: longHolds.map(bytesOfText) };
+    this.parts = {
+      reader,
+      clock,
+      locks,
+      waits,
+      terms,
+      reports,
+      sessionStartsMs,
+      longHolds: longHolds.map(bytesOfText),
+    };
+    this.crashLoops = new CrashLoops(this.parts);
     node.state.onApplyInParts((result, proposedAtMs) => {
       waits.applied(result, proposedAtMs);
+      terms.applied(result, proposedAtMs);
       this.handOvers.applied(result, proposedAtMs);
     });
     node.state.onApply((result, proposedAtMs) => {
       waits.refused(result, proposedAtMs);
+      this.crashLoops.applied(result, proposedAtMs);
       for (const { type, leaseId } of result.leaseChanges) {
         if (type === 'granted') sessionStartsMs.set(leaseId, proposedAtMs);
         else if (type === 'ended') sessionStartsMs.delete(leaseId);
@@ -64,6 +87,7 @@ export class ProblemFinder {
     });
     node.state.onReplaced(() => {
       waits.replaced();
+      this.crashLoops.replaced();
       sessionStartsMs.clear();
     });
   }
@@ -104,10 +128,16 @@ export class ProblemFinder {
     }
     for (const finding of yield* idleElections(parts)) findings.push(finding);
     const starts = yield* failedStarts(parts);
-    for (const prefix of new Set([...reader.readers.prefixes(), ...starts.map(({ writes }) => writes.prefix)])) {
+    const crashing = yield* this.crashLoops.find();
+    for (const prefix of new Set([
+      ...reader.readers.prefixes(),
+      ...crashing.keys(),
+      ...starts.map(({ writes }) => writes.prefix),
+    ])) {
       const all = [...(yield* casesOf(parts, prefix)), ...starts.filter(({ writes }) => writes.prefix === prefix)];
       const cases = isSettled ? all : all.filter((each) => isRejecting(each.reader));
-      if (cases.length > 0) findings.push(settingFinding(parts, prefix, cases));
+      const finding = cases.length > 0 ? settingFinding(parts, prefix, cases) : crashing.get(prefix);
+      if (finding !== undefined) findings.push(finding);
       else isUnsure ||= all.length > 0;
     }
     const gaps = !node.isReady

@@ -1,4 +1,4 @@
-import { isLockOfJob, PROBLEM_AFTER_MS, STALLED_LABEL } from '@latchkey/contracts';
+import { isLockOfJob, PROBLEM_AFTER_MS, STALLED_LABEL, type Problem } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { queueNeed, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
 import { formatDuration } from '@latchkey/text';
@@ -9,6 +9,7 @@ import { textOfBytes } from '../../wire/key-text.js';
 import type { ClientReports } from './client-reports.js';
 import { cycleOf, freedBy, type Claim } from './deadlocks.js';
 import { commandLine, FAILURES_IN_A_ROW, firstOf, instanceOrLease, REMEMBERED_MS, type Finding } from './finding.js';
+import type { LeaderTerms } from './leader-terms.js';
 import { isReader, type PastWaits } from './past-waits.js';
 
 const MAX_OWNER_CHARACTERS = 200;
@@ -17,12 +18,14 @@ const ONCE = 'once/';
 const UNUSUAL_FACTOR = 10;
 const MIN_USUAL_HOLDS = 3;
 const MAX_EVICTIONS = 20;
+const LONE_ONCE_MS = 600_000;
 
 export type LockParts = {
   readonly reader: StateReader;
   readonly clock: Clock;
   readonly locks: LockView;
   readonly waits: PastWaits;
+  readonly terms: LeaderTerms;
   readonly reports: ClientReports;
   /** Prefixes of names, as byte strings. */
   readonly longHolds: readonly string[];
@@ -57,7 +60,8 @@ function findingOf(name: string, describe: Finding['describe']): Finding {
 export function stuckLock(parts: LockParts, name: string): Finding | null {
   const { reader, clock, locks, waits } = parts;
   const length = reader.queueLength('locks', name);
-  if (length < (waits.of(name) === undefined ? 2 : 1) || isExempt(parts, name)) return null;
+  const isOnce = isLockOfOnce(name);
+  if (length < (waits.of(name) === undefined && !isOnce ? 2 : 1) || isExempt(parts, name)) return null;
   const nowMs = clock.wallTimeMs();
   const holders = holdersOf(reader, name);
   const isOld = (entry: QueueEntryInfo): boolean => nowMs - locks.grantedAtMs(name, entry) >= PROBLEM_AFTER_MS;
@@ -74,8 +78,17 @@ export function stuckLock(parts: LockParts, name: string): Finding | null {
     waiterCount === 0
       ? failureText(parts, name, sinceMs)
       : `${waiterCount} ${waiterCount === 1 ? 'caller waits' : 'callers wait'}`;
-  if (waiting === null) return null;
-  const isOnce = isLockOfOnce(name);
+  const working = isOnce ? parts.reports.working.get(name) : undefined;
+  // A `runOnce` with no sign of its pace gets longer if nobody waits, but its own process may be unable to start.
+  const lateAtMs =
+    working?.fencingToken === first.record.createRevision
+      ? working.untilMs
+      : waiting !== null
+        ? 0
+        : isOnce
+          ? sinceMs + LONE_ONCE_MS
+          : Infinity;
+  if (nowMs < lateAtMs) return null;
   const state = isOnce ? 'it has been running' : isShared ? 'a reader has kept writers out' : 'it has granted nothing';
   const evicted = (isShared ? holders.filter(isOld).slice(0, MAX_EVICTIONS) : [first]).map((each) => ({
     ...each,
@@ -84,15 +97,18 @@ export function stuckLock(parts: LockParts, name: string): Finding | null {
   return findingOf(name, (may) => {
     const advice = holders.length === 1 ? deadlockAdvice(parts, { ...first, name }, may) : null;
     return {
-      cause: `${state} for ${formatDuration(nowMs - sinceMs)}, and ${waiting}`,
+      cause: `${state} for ${formatDuration(nowMs - sinceMs)}, and ${waiting ?? 'shows no progress'}`,
       details: [
         ...firstOf(holders, (holder) => holderText(locks, name, holder)),
         ...(advice === null ? [] : [advice.detail]),
         ...(isOnce && advice === null
-          ? ['if it hangs, stop that process; after the command, the next caller runs the function again']
+          ? [
+              'if it is only slow, let it run, and have it call progress(); if it hangs, stop that process too, because the next caller runs the function again',
+            ]
           : []),
       ],
       command: advice?.command ?? evicted.map(unlock).join('; '),
+      ...(advice?.remedy !== undefined && { remedy: advice.remedy }),
     };
   });
 }
@@ -102,7 +118,7 @@ function deadlockAdvice(
   parts: LockParts,
   holder: Claim,
   may: Guard['may'],
-): { readonly detail: string; readonly command: string } | null {
+): (Pick<Problem, 'command' | 'remedy'> & { readonly detail: string }) | null {
   const mayRead = ({ name }: Claim): boolean => may(queueNeed('read', 'locks', name));
   const cycle = cycleOf(parts, holder, (name) => stuckLock(parts, name) !== null);
   const [oldest] = cycle;
@@ -116,7 +132,8 @@ function deadlockAdvice(
   const freed = freedBy(parts, holder);
   if (freed === undefined || !mayRead(freed)) return null;
   return {
-    detail: `that process has just got ${textOfBytes(freed.name)} after a long wait, and may be working again; look again in a minute`,
+    detail: `that process has just got ${textOfBytes(freed.name)} after a long wait, and may be working again`,
+    remedy: 'wait a minute, and list the problems again',
     command: commandLine('locks', textOfBytes(holder.name)),
   };
 }
@@ -159,8 +176,8 @@ export function overrunLock(parts: LockParts, name: string): Finding | null {
   if (failed.length < FAILURES_IN_A_ROW) return null;
   return findingOf(name, () => ({
     cause: isLockOfOnce(name)
-      ? `its last ${failed.length} runs have all thrown an error; see the logs of their instances`
-      : `its last ${failed.length} holders have all reached maxHoldMs; their work hangs, or needs a higher limit`,
+      ? `its last ${failed.length} runs have all thrown an error`
+      : `its last ${failed.length} holders have all reached maxHoldMs`,
     details: failed
       .slice(0, FAILURES_IN_A_ROW)
       .map(
@@ -168,6 +185,9 @@ export function overrunLock(parts: LockParts, name: string): Finding | null {
           `held for ${formatDuration(untilMs - fromMs)} by ${instanceOrLease(lastInstanceOf(reader, leaseId), leaseId)} (token ${fencingToken})`,
       ),
     command: commandLine('locks', textOfBytes(name), '--history'),
+    remedy: isLockOfOnce(name)
+      ? 'fix the error, which the logs of these instances show'
+      : 'fix what makes the work hang, or raise maxHoldMs',
   }));
 }
 

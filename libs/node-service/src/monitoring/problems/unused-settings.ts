@@ -15,9 +15,9 @@ import { lastInstanceOf } from '../../wire/wire-instance.js';
 import { keysOfView, lastWriteTo } from '../../config/readers/reader-status.js';
 import { shownReason } from '../../config/readers/shown-reason.js';
 import { namespaceOfPrefix } from '../../config/readers/wire-rollout.js';
-import { textOfBytes } from '../../wire/key-text.js';
 import type { ClientReports } from './client-reports.js';
 import { commandLine, firstOf, instanceOrLease, type Finding } from './finding.js';
+import { keysText, restoring } from './setting-advice.js';
 
 /** These releases do not withhold a message that may quote a secret. */
 const QUOTING_SDK = /^0\.[1-3]\./;
@@ -35,13 +35,13 @@ export type SettingParts = {
 /** The writes to one layer of a reader's settings since the revision that it has accepted. Infinity if there are none. */
 type Writes = {
   readonly prefix: string;
-  readonly keys: Set<string>;
+  readonly keys: Set<Key>;
   firstRevision: number;
   firstAtMs: number;
   lastRevision: number;
 };
 type ChangedKeys = ReadonlyMap<string, ReadonlySet<Key>>;
-/** With `isStart`, the instance is gone, and `writes` has only the write that is suspected. */
+/** With `isStart`, the instance is gone, and `writes` has only those that are suspected. */
 export type Case = { readonly reader: Reader; readonly writes: Writes; readonly isStart?: true };
 
 export const isRejecting = ({ revision, rejectedRevision }: Reader): boolean => rejectedRevision > revision;
@@ -144,7 +144,7 @@ export function settingFinding(
     if (rejecting.length === 0) {
       const sinceMs = cases.reduce((least, { writes }) => Math.min(least, writes.firstAtMs), Infinity);
       const cause = `${instances} ${has} not applied a change of ${formatDuration(clock.wallTimeMs() - sinceMs)} ago`;
-      return { cause, details, command: commandLine('config status', name) };
+      return { cause, details, command: commandLine('config status', name), remedy: 'restart these instances' };
     }
     const { reader, writes, isStart } = rejecting.reduce((best, each) =>
       each.reader.revision > best.reader.revision || (best.reader.revision === 0 && each.isStart) ? each : best,
@@ -162,25 +162,25 @@ export function settingFinding(
     // Another service may accept what this one's validator cannot, but a hook fails for reasons of its own.
     const isPeer = (lease: LeaseId): boolean => serviceOf(state, lease) === serviceOf(state, reader.leaseId);
     if (acceptors.some((lease) => isPeer(lease) || HOOK_FAILURE.test(reader.reason)))
+      return { cause, details, command, remedy: 'the settings work elsewhere, so repair or restart these instances' };
+    if ((reader.revision === 0 && !isStart) || writes.keys.size === 0)
       return {
         cause,
+        details,
         command,
-        details: [...details, 'the settings work elsewhere, so repair or restart these instances'],
+        remedy: 'store a value that they accept, or deploy code that accepts this one',
       };
-    if ((reader.revision === 0 && !isStart) || writes.keys.size === 0) return { cause, details, command };
-    const keys = firstOf([...writes.keys], (key) => textOfBytes(key.slice(prefix.length))).join(', ');
-    const change = isStart
-      ? `changed at revision ${writes.lastRevision}`
-      : `changed since revision ${reader.revision}, which was accepted`;
-    return {
-      cause,
-      details: [...details, `${change}: ${keys}`],
-      // Of several changes, some may be harmless, so a person must choose.
-      command:
-        writes.firstRevision === writes.lastRevision
-          ? commandLine('config undo', name, `--revision ${writes.lastRevision}`)
-          : commandLine('config rollback', name, `--to ${reader.revision}`, '--dry-run'),
-    };
+    const revision = isStart ? writes.firstRevision - 1 : reader.revision;
+    details.push(
+      `changed since revision ${revision}${isStart ? '' : ', which was accepted'}: ${keysText(prefix, writes.keys)}`,
+    );
+    const undo =
+      writes.firstRevision === writes.lastRevision
+        ? commandLine('config undo', name, `--revision ${writes.lastRevision}`)
+        : restoring(state, reader, writes, revision);
+    if (undo !== null) return { cause, details, command: undo };
+    const remedy = 'find the bad one among these settings, and store a value that they accept';
+    return { cause, details, command: commandLine('config diff', name, `--from ${revision}`), remedy };
   };
   return { kind: 'setting', name, needs: [{ permission: 'read', range: prefixRange(prefix) }], describe };
 }
