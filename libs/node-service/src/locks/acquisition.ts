@@ -136,7 +136,8 @@ export class Acquisition implements Waiter {
         const holder = this.parts.view.holder(this.entryId.space, this.entryId.name, outcome.holder);
         const other = holder.lease === this.entryId.leaseId ? 'caller' : 'lease';
         const details = { holder, currentRevision: outcome.revision, ...this.blockedBy(outcome.holder) };
-        if (this.isWaiting(outcome.holder.key))
+        // The first entry of a plain lock always holds.
+        if (holder.caller !== undefined && this.isWaiting(outcome.holder.key))
           return this.fail(errorBody('LOCK_HELD', AWAITED, { ...details, waiting: true }));
         return this.fail(errorBody('LOCK_HELD', `the lock is held by another ${other}`, details));
       }

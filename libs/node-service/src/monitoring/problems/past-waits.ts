@@ -26,6 +26,9 @@ export const isReader = (reader: StateReader, { key }: KeyRecord): boolean =>
  */
 export class PastWaits {
   private readonly byName = new Map<string, Past>();
+  /** The holders whose refusals were noted in this second. Callers may try a lock thousands of times in one. */
+  private readonly noted = new Set<string>();
+  private notedAtMs = 0;
 
   constructor(private readonly reader: StateReader) {}
 
@@ -41,8 +44,14 @@ export class PastWaits {
 
   refused({ outcomes }: ApplyResult, proposedAtMs: number): void {
     for (const outcome of outcomes) {
-      if (outcome.type !== 'held' || !outcome.holder.record.key.startsWith(LOCKS)) continue;
+      if (outcome.type !== 'held') continue;
+      if (Math.abs(proposedAtMs - this.notedAtMs) >= 1_000) {
+        this.noted.clear();
+        this.notedAtMs = proposedAtMs;
+      }
       const { key, createRevision } = outcome.holder.record;
+      if (this.noted.has(key) || !key.startsWith(LOCKS)) continue;
+      this.noted.add(key);
       this.turnedAway(nameOf(key), 'triedAtMs', proposedAtMs, createRevision);
     }
   }
