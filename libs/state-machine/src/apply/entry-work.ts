@@ -29,7 +29,7 @@ function changesClusterOrAuth(command: Command): boolean {
   const { type } = command;
   if (type === 'schemaChecked') return changesClusterOrAuth(command.command);
   if (type === 'clusterUpdate' || type === 'revisionJump') return true;
-  return type === 'authIssue' || type === 'authRevoke' || type === 'authRole';
+  return type === 'authIssue' || type === 'authLogin' || type === 'authRevoke' || type === 'authRole';
 }
 
 const mayRemoveHolder = (command: Command): boolean => command.type !== 'put' || command.key.startsWith('locks/');

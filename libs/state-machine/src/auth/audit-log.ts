@@ -7,9 +7,9 @@ import { RowTable } from './row-table.js';
 export const MAX_AUDIT_ENTRIES = 5_000;
 
 /**
- * Each kind has its own bound, so that a client that writes settings cannot push out the record of a token or a backup.
+ * Each kind has its own bound, so that writes of settings and logins cannot push out the record of a token or a backup.
  */
-export type AuditKind = 'administration' | 'data';
+export type AuditKind = 'administration' | 'data' | 'login';
 
 export type StoredAuditEntry = AuditNote & {
   readonly id: number;
@@ -44,6 +44,7 @@ export class AuditLog {
   readonly #tables: Readonly<Record<AuditKind, RowTable<StoredAuditEntry>>> = {
     administration: new RowTable(SECTIONS.administrationAudit, ENTRY),
     data: new RowTable(SECTIONS.dataAudit, ENTRY),
+    login: new RowTable(SECTIONS.loginAudit, ENTRY),
   };
   #lastId = 0;
   /** While an entry is applied in steps: the last audit id before it, and the audit entries that it has evicted. */
@@ -84,7 +85,8 @@ export class AuditLog {
   }
 
   restore(row: StateRow): void {
-    const { id } = this.#tables[row.key[0] === SECTIONS.dataAudit ? 'data' : 'administration'].restore(row);
+    const table = Object.values(this.#tables).find(({ section }) => section === row.key[0]);
+    const { id } = (table ?? this.#tables.administration).restore(row);
     this.#lastId = Math.max(this.#lastId, id);
   }
 }

@@ -57,11 +57,12 @@ function makeRoom({ state, proposedAtMs }: ApplyContext): boolean {
 }
 
 export function revoke(context: ApplyContext, { credential, force }: RevokeCommand): AuthResult {
-  const { credentials } = context.state.auth;
-  const stored = credentials.all.get(credential);
+  const { auth } = context.state;
+  const stored = auth.stored(credential);
   if (stored === undefined) return 'AUTH_NOT_FOUND';
   if (!force && losesLastAdmin(context, { credential })) return 'LAST_ADMIN';
-  credentials.delete(credential);
+  auth.credentials.delete(credential);
+  auth.logins.delete(credential);
   const action = tokenIdOf(credential) === null ? 'certificate.unmap' : 'token.revoke';
   return { action, target: publicName(credential), detail: formatDetailList([`identity ${stored.identity}`]) };
 }
@@ -96,11 +97,13 @@ function grantsAfter(before: readonly StoredGrant[], { step, grants }: RoleComma
 
 /** Also removes the role from all credentials, which would otherwise gain a later role of the same name. */
 function deleteRole({ state }: ApplyContext, name: string): void {
-  const { roles, credentials } = state.auth;
+  const { roles, credentials, logins } = state.auth;
   roles.delete(name);
-  for (const [credential, stored] of credentials.all) {
-    if (stored.roles.includes(name))
-      credentials.set(credential, { ...stored, roles: stored.roles.filter((role) => role !== name) });
+  for (const table of [credentials, logins]) {
+    for (const [credential, stored] of table.all) {
+      if (stored.roles.includes(name))
+        table.set(credential, { ...stored, roles: stored.roles.filter((role) => role !== name) });
+    }
   }
 }
 

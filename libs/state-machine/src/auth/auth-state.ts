@@ -3,6 +3,7 @@ import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows
 import { AuditLog } from './audit-log.js';
 import { CREDENTIAL, GRANTS, TEXT } from './auth-codec.js';
 import { ADMIN_ROLE, CLUSTER_IDENTITY, type StoredCredential, type StoredGrant } from './command-types.js';
+import { LoginTable } from './login-table.js';
 import { Permissions } from './permissions.js';
 import { RowTable } from './row-table.js';
 
@@ -11,9 +12,10 @@ export type Actor = StoredCredential & { readonly credential: string; readonly p
 
 export type AuthReader = Pick<
   AuthState,
-  'isEnabled' | 'changeCount' | 'actor' | 'grantsOf' | 'leaseOwner' | 'leaseCountOf' | 'isSpent' | 'actorsOf'
+  'isEnabled' | 'changeCount' | 'actor' | 'grantsOf' | 'leaseOwner' | 'leaseCountOf' | 'isSpent' | 'actorsOf' | 'stored'
 > & {
   readonly credentials: Pick<RowTable<StoredCredential>, 'all'>;
+  readonly logins: Pick<LoginTable, 'all'>;
   readonly roles: Pick<RowTable<readonly StoredGrant[]>, 'all'>;
   readonly audit: Pick<AuditLog, 'entries'>;
 };
@@ -31,6 +33,7 @@ export const isExpired = ({ expiresAtMs }: StoredCredential, atMs: number): bool
 /** Credentials, roles, lease owners and the audit log. All are bounded by count, and so stay outside the quota. */
 export class AuthState {
   readonly credentials = new RowTable(SECTIONS.credentials, CREDENTIAL);
+  readonly logins = new LoginTable();
   readonly roles = new RowTable(SECTIONS.roles, GRANTS);
   readonly audit = new AuditLog();
   /** A set of flags: `enabled`, and one for each bootstrap or recovery token that has been used. */
@@ -79,17 +82,38 @@ export class AuthState {
     this.#changeCount += 1;
   }
 
+  /** Sets a login, or removes it with null. It does not count as a change, so call `changed` if a client may lose access. */
+  setLogin(credential: string, stored: StoredCredential | null): void {
+    if (stored === null) this.logins.delete(credential);
+    else this.logins.set(credential, stored);
+    this.#actors.delete(credential);
+  }
+
+  /** The token, certificate subject or login, even if it has expired. */
+  stored(credential: string): StoredCredential | undefined {
+    return this.credentials.all.get(credential) ?? this.logins.all.get(credential);
+  }
+
+  /** The tokens and certificate subjects of an identity, without its logins. */
+  credentialsOf(identity: string): readonly string[] {
+    this.#credentialsByIdentity ??= byIdentity(this.credentials.all);
+    return this.#credentialsByIdentity.get(identity) ?? [];
+  }
+
   /** Null if the credential is unknown, revoked or expired. */
   actor(credential: string, atMs: number): Actor | null {
     const actor = this.#actors.get(credential) ?? this.#compile(credential);
     return actor === null || isExpired(actor, atMs) ? null : actor;
   }
 
-  /** The valid credentials of an identity, in no fixed order. */
-  *actorsOf(identity: string, atMs: number): IterableIterator<Actor> {
-    this.#credentialsByIdentity ??= byIdentity(this.credentials.all);
-    for (const credential of this.#credentialsByIdentity.get(identity) ?? []) {
+  /** The valid credentials of an identity, in no fixed order. Its logins count unless they had expired by `loginsAtMs`. */
+  *actorsOf(identity: string, atMs: number, loginsAtMs: number = atMs): IterableIterator<Actor> {
+    for (const credential of this.credentialsOf(identity)) {
       const actor = this.actor(credential, atMs);
+      if (actor !== null) yield actor;
+    }
+    for (const credential of this.logins.of(identity)) {
+      const actor = this.actor(credential, loginsAtMs);
       if (actor !== null) yield actor;
     }
   }
@@ -130,8 +154,8 @@ export class AuthState {
   }
 
   takeChanges(): Iterable<StateRowChange> {
-    const rows = [this.#marks, this.credentials, this.roles, this.#leaseOwners, this.audit].flatMap((part) =>
-      part.takeChanges(),
+    const rows = [this.#marks, this.credentials, this.logins, this.roles, this.#leaseOwners, this.audit].flatMap(
+      (part) => part.takeChanges(),
     );
     return {
       *[Symbol.iterator]() {
@@ -144,13 +168,14 @@ export class AuthState {
   restore(row: StateRow): void {
     const [section] = row.key;
     if (section === SECTIONS.leaseOwners) return this.#countLeases(this.#leaseOwners.restore(row), 1);
+    if (section === SECTIONS.logins) return this.logins.restore(row);
     const table = [this.#marks, this.credentials, this.roles].find((each) => each.section === section);
     (table ?? this.audit).restore(row);
     this.#isEnabled = this.#marks.all.has(ENABLED);
   }
 
   #compile(credential: string): Actor | null {
-    const stored = credential === CLUSTER_IDENTITY ? CLUSTER : this.credentials.all.get(credential);
+    const stored = credential === CLUSTER_IDENTITY ? CLUSTER : this.stored(credential);
     if (stored === undefined) return null;
     const roleList = JSON.stringify(stored.roles);
     const permissions =
@@ -186,6 +211,7 @@ function byIdentity(credentials: ReadonlyMap<string, StoredCredential>): Map<str
 function readerOf(auth: AuthState, frozen: () => Frozen | null): AuthReader {
   return {
     credentials: auth.credentials,
+    logins: auth.logins,
     roles: auth.roles,
     audit: auth.audit,
     get isEnabled() {
@@ -196,6 +222,7 @@ function readerOf(auth: AuthState, frozen: () => Frozen | null): AuthReader {
     },
     actor: (credential, atMs) => auth.actor(credential, atMs),
     actorsOf: (identity, atMs) => auth.actorsOf(identity, atMs),
+    stored: (credential) => auth.stored(credential),
     grantsOf: (role) => auth.grantsOf(role),
     isSpent: (credential) => auth.isSpent(credential),
     leaseOwner: (leaseId) => {

@@ -6,6 +6,10 @@ export const ROLE_STEPS = ['create', 'set', 'grant', 'revoke', 'delete'] as cons
 export const ISSUE_REASONS = ['create', 'enable', 'bootstrap', 'recover'] as const;
 
 export const MAX_CREDENTIALS = 10_000;
+/** Logins have limits of their own. The replicas of a service share an identity, and a restart leaves its token behind. */
+export const MAX_LOGINS = 50_000;
+export const MAX_LOGINS_PER_RULE = 10_000;
+export const MAX_LOGINS_PER_IDENTITY = 5_000;
 export const MAX_ROLES = 1_000;
 export const MAX_GRANTS_PER_ROLE = 128;
 
@@ -56,6 +60,12 @@ export type IssueCommand = Forcible & {
   readonly node: string;
 };
 
+/** Creates or extends a token for a JWT that the proposing node has verified. */
+export type LoginCommand = Pick<IssueCommand, 'credential' | 'identity' | 'roles' | 'ttlMs'> & {
+  readonly type: 'authLogin';
+  readonly isExtension: boolean;
+};
+
 export type RevokeCommand = Forcible & { readonly type: 'authRevoke'; readonly credential: string };
 
 export type RoleCommand = Forcible & {
@@ -66,4 +76,9 @@ export type RoleCommand = Forcible & {
 };
 
 /** `auditNote` authorizes and records an action that is not itself a command, such as a backup. */
-export type AuthCommand = IssueCommand | RevokeCommand | RoleCommand | ({ readonly type: 'auditNote' } & AuditNote);
+export type AuthCommand =
+  | IssueCommand
+  | LoginCommand
+  | RevokeCommand
+  | RoleCommand
+  | ({ readonly type: 'auditNote' } & AuditNote);

@@ -111,6 +111,8 @@ export class NewClusterRows {
         return;
       case SECTIONS.authMarks:
       case SECTIONS.credentials:
+      case SECTIONS.logins:
+      case SECTIONS.loginAudit:
       case SECTIONS.roles:
       case SECTIONS.administrationAudit:
       case SECTIONS.dataAudit:

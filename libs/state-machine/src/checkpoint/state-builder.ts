@@ -83,6 +83,8 @@ export class StateBuilder {
         return this.#state.instances.restore(row, this.#state.leases);
       case SECTIONS.authMarks:
       case SECTIONS.credentials:
+      case SECTIONS.logins:
+      case SECTIONS.loginAudit:
       case SECTIONS.roles:
       case SECTIONS.administrationAudit:
       case SECTIONS.dataAudit:

@@ -43,6 +43,7 @@ const EFFECTS: { readonly [Type in Command['type']]: Effect<Type> } = {
   leaseCheckpoint: executed,
   leaseRenew: executed,
   authIssue: executed,
+  authLogin: executed,
   authRevoke: executed,
   authRole: executed,
   clusterUpdate: executed,

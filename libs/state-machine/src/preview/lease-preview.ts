@@ -24,6 +24,7 @@ export const PREVIEW_SECTIONS: readonly number[] = [
   SECTIONS.credentials,
   SECTIONS.roles,
   SECTIONS.leaseOwners,
+  SECTIONS.logins,
 ];
 const ROWS_PER_STEP = 512;
 

@@ -3,11 +3,12 @@ import { describe, expect, it } from 'vitest';
 import type { ApplyContext } from '../apply/apply-context.js';
 import { UNPACED } from '../apply/steps.js';
 import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
+import { MAX_LOGINS_PER_IDENTITY } from '../auth/command-types.js';
 import type { Command } from '../commands.js';
 import { key } from '../ids.js';
 import { del, delPrefix, enter, grant, lease, leave, put, revoke } from '../test-support/commands.js';
 import { APP, joining, reading, starting } from '../test-support/fleet.js';
-import { issue, revokeToken, role } from '../test-support/secured-machine.js';
+import { issue, login, revokeToken, role } from '../test-support/secured-machine.js';
 import { auditOf, CHANGE, checking, READ, StagedFleet } from '../test-support/staged-fleet.js';
 import type { Entry } from './canary-choice.js';
 import { ASKED } from './rollout.js';
@@ -290,6 +291,21 @@ describe('a loss of rights', () => {
     expect(fleet.status).toBe('bake');
     fleet.pass();
     expect([fleet.status, fleet.stored]).toEqual(['authorRevoked', '']);
+  });
+
+  it('by a login aborts if it is revoked, but not if it expires and room is needed', () => {
+    const fleet = new StagedFleet().secure();
+    fleet.as('a', ...joining(1));
+    fleet.do(login('job', { roles: ['deploy'], ttlMs: 2 }));
+    fleet.as('job', starting(CHANGE, [1]));
+    fleet.pass(2);
+    fleet.run(
+      ...Array.from({ length: MAX_LOGINS_PER_IDENTITY - 1 }, (_, index) => login(`${index}`, { roles: [], ttlMs: 1 })),
+    );
+    fleet.run(login('later', { roles: [] }), role('create', 'other'));
+    expect([fleet.status, fleet.state.auth.logins.all.size]).toEqual(['bake', 2]);
+    fleet.do(revokeToken('job'));
+    expect(fleet.status).toContain('authorRevoked');
   });
 
   it('by the token of a canary does not hide that it has shut down', () => {

@@ -45,8 +45,9 @@ export const hasLostAccessOrToken = (context: ApplyContext, running: RunningRoll
     ({ credential }) => credential !== '' && context.state.auth.actor(credential, context.proposedAtMs) === null,
   );
 
+/** A login that has merely expired still counts: a pipeline ends long before the roll-out that it has started. */
 export const hasLostAuthor = ({ state, proposedAtMs }: ApplyContext, rollout: Rollout): boolean =>
   rollout.isAuthenticated &&
-  !some(state.auth.actorsOf(rollout.author, proposedAtMs), ({ permissions }) =>
+  !some(state.auth.actorsOf(rollout.author, proposedAtMs, rollout.startedAtMs), ({ permissions }) =>
     permissions.covers('write', prefixRange(rollout.prefix)),
   );

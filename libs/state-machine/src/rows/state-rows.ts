@@ -48,6 +48,7 @@
  *   Value (internal): see `auth/auth-state.ts`.
  * - 30 and 31, syncs. Key: `config/<namespace>/`; or a source with its length, then the key of a setting.
  *   Value (internal): see `sync/claims.ts`.
+ * - 32 and 33, logins and their audit entries, from cluster version 10 on. Keys and values as in sections 25 and 28.
  *
  * Values in sections 6 and 7 can be large. They start with their length, and are split into parts of at most
  * `MAX_PART_BYTES`.
@@ -102,6 +103,8 @@ export const SECTIONS = {
   dataAudit: 29,
   syncHeads: 30,
   syncClaims: 31,
+  logins: 32,
+  loginAudit: 33,
 } as const;
 
 export type StateRow = { readonly key: Uint8Array; readonly value: Uint8Array };

@@ -1,4 +1,4 @@
-import type { IssueCommand, RoleCommand, StoredGrant } from '../auth/command-types.js';
+import type { IssueCommand, LoginCommand, RoleCommand, StoredGrant } from '../auth/command-types.js';
 import type { Command, CommandOrigin } from '../commands.js';
 import { lease } from './commands.js';
 import { TestMachine } from './test-machine.js';
@@ -12,6 +12,15 @@ export const issue = (name: string, terms: Partial<IssueCommand> = {}): Command 
   ttlMs: 0,
   node: '',
   force: false,
+  ...terms,
+});
+export const login = (name: string, terms: Partial<LoginCommand> = {}): Command => ({
+  type: 'authLogin',
+  isExtension: false,
+  credential: `t:${name}`,
+  identity: 'ci:job',
+  roles: ['a'],
+  ttlMs: 1_000,
   ...terms,
 });
 export const revokeToken = (name: string, force = false): Command => ({

@@ -1,0 +1,110 @@
+import { describe, expect, it } from 'vitest';
+import { AttachedKeys, NewClusterRows } from '../checkpoint/new-cluster-rows.js';
+import { decodeMeta } from '../rows/section-rows.js';
+import type { StateMachine } from '../state-machine.js';
+import { put } from '../test-support/commands.js';
+import { restored, rowsOf } from '../test-support/row-store.js';
+import { Cluster, issue, login, revokeToken, role } from '../test-support/secured-machine.js';
+import { MAX_CREDENTIALS, MAX_LOGINS_PER_IDENTITY, MAX_LOGINS_PER_RULE } from './command-types.js';
+
+const EXTEND = { isExtension: true };
+
+function fill(cluster: Cluster, identity: string, ttlMs: number): void {
+  const logins = Array.from({ length: MAX_LOGINS_PER_IDENTITY }, (_, index) =>
+    login(identity + index, { identity, ttlMs }),
+  );
+  cluster.apply({ type: 'none', credential: 't:admin' }, logins);
+}
+
+describe('a login', () => {
+  it('needs an administrator, a free identity and existing roles', () => {
+    const cluster = new Cluster().enable();
+    cluster.as('admin', issue('taken', { identity: 'ci:taken', roles: [] }));
+    expect(cluster.as('a', login('x'))).toBe('PERMISSION_DENIED');
+    const attempts = [
+      login('x', { identity: 'ci:taken' }),
+      login('admin'),
+      login('x', { roles: ['none'] }),
+      login('x'),
+    ];
+    expect(attempts.map((each) => cluster.as('admin', each))).toEqual([
+      'AUTH_EXISTS',
+      'AUTH_EXISTS',
+      'AUTH_NOT_FOUND',
+      'ok',
+    ]);
+    expect([cluster.as('x', put('a', '1')), cluster.as('x', put('b', '1'))]).toEqual(['ok', 'PERMISSION_DENIED']);
+  });
+
+  it('is extended after its expiry, but not by another identity or after a revocation', () => {
+    const cluster = new Cluster().enable();
+    cluster.as('admin', login('x', { ttlMs: 1 }));
+    expect(cluster.as('x', put('a', '1'))).toBe('UNAUTHENTICATED');
+    expect(cluster.as('admin', login('x', { ...EXTEND, identity: 'ci:other' }))).toBe('AUTH_NOT_FOUND');
+    cluster.as('admin', login('x', EXTEND));
+    expect(cluster.as('x', put('a', '1'))).toBe('ok');
+    cluster.as('admin', revokeToken('x'));
+    expect([cluster.as('admin', login('x', EXTEND)), cluster.as('x', put('a', '1'))]).toEqual([
+      'AUTH_NOT_FOUND',
+      'UNAUTHENTICATED',
+    ]);
+  });
+
+  it('loses a deleted role at once', () => {
+    const cluster = new Cluster().enable();
+    for (const command of [login('x'), role('delete', 'a'), login('x', EXTEND)])
+      expect(cluster.as('admin', command)).toBe('ok');
+    expect(cluster.state.auth.stored('t:x')?.roles).toEqual([]);
+  });
+
+  it('makes nodes recheck their clients only if it takes something away, and is audited once', () => {
+    const cluster = new Cluster().enable();
+    const { auth } = cluster.state;
+    const before = auth.changeCount;
+    const changes = [{}, EXTEND, { ...EXTEND, roles: ['b'] }, { ...EXTEND, roles: ['b'], ttlMs: 5 }].map((terms) => {
+      cluster.as('admin', login('x', terms));
+      return auth.changeCount - before;
+    });
+    expect(changes).toEqual([0, 0, 1, 2]);
+    expect(auth.audit.entries().filter(({ action }) => action === 'login')).toMatchObject([
+      { identity: 'ci:job', detail: 'role a' },
+    ]);
+  });
+
+  it('is limited per identity and rule, and takes no room from administrators', () => {
+    const cluster = new Cluster().enable();
+    const attempt = (identity: string): string => cluster.as('admin', login(`new ${identity}`, { identity }));
+    fill(cluster, 'ci:a', 1_000);
+    expect(attempt('ci:a')).toBe('AUTH_FULL');
+    fill(cluster, 'ci:b', 1_000);
+    expect(cluster.state.auth.logins.all.size).toBe(MAX_LOGINS_PER_RULE);
+    expect([attempt('ci:c'), attempt('pods:a')]).toEqual(['AUTH_FULL', 'ok']);
+    expect(cluster.state.auth.logins.all.size).toBeGreaterThan(MAX_CREDENTIALS);
+    expect(cluster.as('admin', issue('operator', { roles: [] }))).toBe('ok');
+    expect(cluster.state.auth.audit.entries().at(-1)).toMatchObject({ id: 1, action: 'role.create' });
+  });
+
+  it('makes room when it has expired', () => {
+    const cluster = new Cluster().enable();
+    fill(cluster, 'ci:job', 1);
+    expect(cluster.as('admin', login('x'))).toBe('ok');
+    expect([...cluster.state.auth.logins.all.keys()]).toEqual(['t:x']);
+  });
+
+  it('survives a checkpoint and a backup, with its audit entry and its count', () => {
+    const contents = ({ auth }: StateMachine): unknown[] => [
+      auth.logins.all.size,
+      auth.stored('t:ci:job7'),
+      auth.audit.entries(),
+    ];
+    const cluster = new Cluster().enable();
+    fill(cluster, 'ci:job', 1_000);
+    const rows = rowsOf(cluster.state);
+    const backup = new NewClusterRows(decodeMeta(rows[0] ?? expect.fail('no rows')), new AttachedKeys()).take(rows);
+    for (const each of [rows, backup]) {
+      const copy = restored(each, cluster.position);
+      expect(contents(copy)).toEqual(contents(cluster.state));
+      expect([...copy.auth.actorsOf('ci:job', 0)]).toHaveLength(MAX_LOGINS_PER_IDENTITY);
+    }
+  });
+});
