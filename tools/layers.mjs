@@ -75,6 +75,7 @@ export const LAYERS = {
     ['settings'],
     ['plugins', 'json', 'injection-tokens', 'heap-growth'],
   ],
+  [`${SERVER}/settings`]: [[OWN_FILES], ['trust']],
   [`${SERVER}/standby`]: [[OWN_FILES], ['front']],
   [`${SERVER}/features`]: [
     ['cluster', 'elections', 'rollouts'],

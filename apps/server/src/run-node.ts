@@ -8,6 +8,7 @@ import { startNode, type NodeEnd, type RunningNode } from './application/node-pr
 import { readSettings } from './settings/read-settings.js';
 import type { NodeSettings } from './settings/settings.js';
 import { SettingsError } from './settings/settings-error.js';
+import { withTrust } from './settings/with-trust.js';
 
 /** The exit codes, by which a supervisor can tell the causes apart; see docs/reference/node-settings.md. */
 const EXIT = {
@@ -91,7 +92,9 @@ export async function runNode(): Promise<StartedNode> {
     await followDatabaseUrl(settings, loggers.part('store'), onLockedOut).catch(exitForStart);
   }
   const start = settings.standby === true ? startWithStandbys : startAlone;
-  const node = (started = await start(settings, loggers, fail).catch(exitForStart));
+  // A standby, too, fetches the issuers' keys: it may take over during their outage.
+  const trusting = await withTrust(settings, loggers).catch(exitForStart);
+  const node = (started = await start(trusting, loggers, fail).catch(exitForStart));
   // A plug-in's options may hold secrets.
   const storage = typeof settings.storage === 'string' ? settings.storage : String(settings.storage.source);
   logger.info('started', { url: node.url, cluster: settings.clusterId, storage });

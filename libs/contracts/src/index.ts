@@ -135,6 +135,8 @@ export type {
   AuditFilter,
   AuditResult,
   AuthInfo,
+  Login,
+  LoginOptions,
   CertificateMapping,
   Grant,
   IssuedToken,

@@ -1,5 +1,6 @@
 import SwaggerParser from '@apidevtools/swagger-parser';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { TestIssuer, writeTrustFile } from '../../support/issuer.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { CheckedApi } from './checked-api.js';
 import { runWithGeneratedClient } from './generated-client.js';
@@ -8,11 +9,12 @@ import { tourCluster, tourDocumentation } from './tours/cluster.js';
 import { tourElections, tourLeases, tourLocks } from './tours/coordination.js';
 import { tourKeys, tourNamespaces, tourSettings } from './tours/data.js';
 import { tourRollouts } from './tours/rollouts.js';
-import { tourAccess, tourSecrets } from './tours/security.js';
+import { tourAccess, tourLogin, tourSecrets } from './tours/security.js';
 
 const TOURS = {
   tourKeys,
   tourAccess,
+  tourLogin: (each: CheckedApi) => tourLogin(each, issuer),
   tourSecrets,
   tourSettings,
   tourNamespaces,
@@ -25,16 +27,21 @@ const TOURS = {
   tourBrowse,
 };
 
+let issuer: TestIssuer;
 let cluster: ServerCluster;
 let documentText: string;
 let api: CheckedApi;
 beforeAll(async () => {
-  const settings = { LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 'test key').toString('base64')}` };
+  issuer = await TestIssuer.start();
+  const settings = {
+    LATCHKEY_TRUST_FILE: writeTrustFile([issuer.rule({ roles: ['admin'] })]),
+    LATCHKEY_ENCRYPTION_KEYS: `k1:${Buffer.alloc(32, 'test key').toString('base64')}`,
+  };
   cluster = await ServerCluster.start({ size: 1, storage: 'memory', settings });
   documentText = await (await fetch(`${cluster.url('n1')}/docs/openapi.json`)).text();
   api = new CheckedApi(cluster.url('n1'), documentText);
 });
-afterAll(() => cluster[Symbol.asyncDispose]());
+afterAll(() => cluster[Symbol.asyncDispose]().finally(() => issuer[Symbol.dispose]()));
 
 describe('the OpenAPI document', () => {
   it('is valid', async () => {

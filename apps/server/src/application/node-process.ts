@@ -28,6 +28,7 @@ import { Metrics } from '../features/metrics/metrics.js';
 import type { NodeSettings } from '../settings/settings.js';
 import { SettingsError } from '../settings/settings-error.js';
 import { acceptClientTls } from '../admission/client-tls.js';
+import { withTrust } from '../settings/with-trust.js';
 
 /** How long a stop waits for requests in flight. */
 const DRAIN_MS = 200;
@@ -70,9 +71,15 @@ export type NodeEnd = {
  * Starts one node in this process: listens to clients first, so that a taken port is found before the database is
  * claimed, then to its peers.
  */
-export async function startNode(settings: NodeSettings, loggers: Loggers, end: NodeEnd): Promise<RunningNode> {
-  await settings.clientTls?.credentials.verify();
-  const { app, clusterNode, start, stop } = await buildNode(settings, loggers, end);
+export async function startNode(given: NodeSettings, loggers: Loggers, end: NodeEnd): Promise<RunningNode> {
+  await given.clientTls?.credentials.verify();
+  const settings = await withTrust(given, loggers);
+  const built = await buildNode(settings, loggers, end).catch((error: unknown) => {
+    settings.trust?.close();
+    throw error;
+  });
+  const { app, clusterNode, start } = built;
+  const stop = (): Promise<void> => built.stop().finally(() => settings.trust?.close());
   try {
     await app.listen(settings.clientPort, settings.clientHost);
     await start();

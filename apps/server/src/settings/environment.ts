@@ -113,6 +113,10 @@ export class Environment {
   @Matches(TOKEN, { message: TOKEN_RULE })
   LATCHKEY_RECOVERY_TOKEN = '';
 
+  /** The rules by which callers sign in with a JWT. */
+  @IsString()
+  LATCHKEY_TRUST_FILE = '';
+
   /** The previous peer secret, which is accepted too during a rotation. */
   @Matches(/^$|^.{16,1024}$/, { message: 'must have 16 to 1024 characters on one line' })
   LATCHKEY_PREVIOUS_PEER_SECRET = '';

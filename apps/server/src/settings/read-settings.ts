@@ -49,6 +49,7 @@ export function readSettings(variables: Variables, factories: PluginFactories = 
   return {
     ...settings,
     ...(databaseUrlFile && { databaseUrlFile }),
+    ...(environment.LATCHKEY_TRUST_FILE && { trustFile: environment.LATCHKEY_TRUST_FILE }),
     ...readStandby(environment, settings),
     listensBeyondLoopback,
     // Mutual TLS admits only clients with a certificate.

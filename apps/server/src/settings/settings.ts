@@ -1,6 +1,7 @@
 import type { NodeOptions } from '@latchkey/node-service';
 import type { Plugin, StorageFactory, TransportFactory } from '../plugins/plugin.js';
 import type { TransportSecurity } from './tls-settings.js';
+import type { Trust } from './trust/trust.js';
 
 export const SETTINGS = Symbol('NodeSettings');
 
@@ -12,7 +13,7 @@ export type LogLevel = (typeof LOG_LEVELS)[number];
 /** `byPart` wins over `general`. */
 export type LogLevels = { readonly general: LogLevel; readonly byPart: ReadonlyMap<string, LogLevel> };
 
-type SharedSettings = Omit<NodeOptions, 'canHavePeers' | 'certificates'> & TransportSecurity;
+type SharedSettings = Omit<NodeOptions, 'canHavePeers' | 'certificates' | 'trust'> & TransportSecurity;
 
 /** The validated settings of one node. */
 export type NodeSettings = SharedSettings & {
@@ -32,6 +33,9 @@ export type NodeSettings = SharedSettings & {
   /** The directory of the `embedded` store. */
   readonly dataDir: string;
   readonly logLevels: LogLevels;
+  readonly trustFile?: string;
+  /** Set by `withTrust`. */
+  readonly trust?: Trust;
   readonly standby?: boolean;
   /** Set by a process with standbys: what its node announces as the cluster's lineage. */
   readonly lineage?: () => string | null;

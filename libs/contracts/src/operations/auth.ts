@@ -39,6 +39,19 @@ export type IssuedToken = TokenInfo & {
   readonly token: string;
 };
 
+/** The response to a login. */
+export type Login = IssuedToken & {
+  /** How long the token is valid from now on. Extend it after a third of that. */
+  readonly ttlMs: number;
+};
+
+/** The ways to sign in that a node's trust file offers. */
+export type LoginOptions = {
+  readonly audiences: readonly string[];
+  /** Whether people can sign in on the dashboard. */
+  readonly dashboard: boolean;
+};
+
 export type CertificateMapping = {
   readonly subject: string;
   readonly identity: string;

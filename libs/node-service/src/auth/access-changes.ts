@@ -13,6 +13,8 @@ export class AccessChanges {
   private seen: AuthReader | null = null;
   private seenCount = 0;
   private timer: Timer | null = null;
+  /** When the timer announces; minus infinity after `stop`. */
+  private nextMs = Infinity;
 
   constructor(
     private readonly reader: Pick<StateReader, 'auth'>,
@@ -33,17 +35,28 @@ export class AccessChanges {
     this.announce();
   }
 
+  /**
+   * Announces at this time or earlier. Call it whenever a token is found valid. An announcement forgets all such times, and
+   * the listeners' checks bring back those of the tokens still in use. So a login that is no longer used expires for free.
+   */
+  expect(expiresAtMs: number): void {
+    if (expiresAtMs === 0 || expiresAtMs >= this.nextMs) return;
+    this.nextMs = expiresAtMs;
+    this.timer?.cancel();
+    this.announceAt(expiresAtMs);
+  }
+
   stop(): void {
+    this.nextMs = -Infinity;
     this.timer?.cancel();
   }
 
   private announce(): void {
     const nowMs = this.clock.wallTimeMs();
-    let nextMs = Infinity;
-    for (const { expiresAtMs } of this.reader.auth.credentials.all.values())
-      if (expiresAtMs > nowMs) nextMs = Math.min(nextMs, expiresAtMs);
     this.timer?.cancel();
-    if (nextMs < Infinity) this.announceAt(nextMs);
+    if (this.nextMs > -Infinity) this.nextMs = Infinity;
+    for (const { expiresAtMs } of this.reader.auth.credentials.all.values())
+      if (expiresAtMs > nowMs) this.expect(expiresAtMs);
     for (const listener of [...this.listeners]) listener();
   }
 

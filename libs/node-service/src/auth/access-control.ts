@@ -33,7 +33,7 @@ export type AccessParts = {
   readonly readBarrier: () => Promise<unknown>;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly tokens: Pick<ConfiguredTokens, 'requiresAuth' | 'install'>;
-  readonly changes: Pick<AccessChanges, 'subscribe'>;
+  readonly changes: Pick<AccessChanges, 'subscribe' | 'expect'>;
   readonly clock: Pick<Clock, 'wallTimeMs'>;
 };
 
@@ -195,8 +195,10 @@ export class AccessControl {
   }
 
   private actorOf({ credential }: Principal): Actor | null {
-    const { reader, clock } = this.parts;
-    return reader.auth.isEnabled ? reader.auth.actor(credential, clock.wallTimeMs()) : null;
+    const { reader, clock, changes } = this.parts;
+    const actor = reader.auth.isEnabled ? reader.auth.actor(credential, clock.wallTimeMs()) : null;
+    if (actor !== null) changes.expect(actor.expiresAtMs);
+    return actor;
   }
 }
 

@@ -20,17 +20,17 @@ import {
   type IssueCommand,
   type RoleCommand,
   type StateReader,
+  type StoredCredential,
 } from '@latchkey/state-machine';
 import type { RandomSource } from '../ports/random.js';
 import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { WireError, wireError } from '../wire/wire-error.js';
 import type { AccessControl } from './access-control.js';
 import { throwIfDenied } from './denials.js';
-import { principalOf, type Principal } from './principal.js';
+import { newToken, principalOf, type Principal } from './principal.js';
 import { rolloutAuthors } from './rollout-authors.js';
 import { storedGrant, wireGrant, wireMapping, wireToken } from './wire-shapes.js';
 
-const TOKEN_BYTES = 32;
 /** The audited actions whose target is a namespace. */
 const ABOUT_SETTINGS = /^(config|rollout)\./;
 export const DEFAULT_AUDIT_LIMIT = 100;
@@ -59,10 +59,10 @@ export class AuthAdministration {
     return this.issueToken(principal, token, 'create');
   }
 
-  /** Lists the tokens, oldest first, including expired ones. */
+  /** Lists the tokens, oldest first, including logins and expired ones. */
   async listTokens(principal: Principal): Promise<readonly TokenInfo[]> {
     await this.begin(principal);
-    return [...this.reader.auth.credentials.all]
+    return this.allCredentials()
       .filter(([credential]) => tokenIdOf(credential) !== null)
       .map((entry) => wireToken(...entry))
       .sort((a, b) => a.createdAtMs - b.createdAtMs || (a.id < b.id ? -1 : 1));
@@ -70,7 +70,7 @@ export class AuthAdministration {
 
   async revokeToken(principal: Principal, id: string, { force = false }: ChangeOptions = {}): Promise<void> {
     await this.begin(principal);
-    const credential = [...this.reader.auth.credentials.all.keys()].find((each) => tokenIdOf(each) === id);
+    const [credential] = this.allCredentials().find(([each]) => tokenIdOf(each) === id) ?? [];
     // Not echoed: the caller may have passed the token itself.
     if (credential === undefined) throw wireError('NOT_FOUND', 'no token has this id; the token list shows the ids');
     await this.access.commit(principal, { type: 'authRevoke', credential, force });
@@ -165,7 +165,7 @@ export class AuthAdministration {
   }
 
   private async issueToken(principal: Principal, terms: NewToken, reason: 'create' | 'enable'): Promise<IssuedToken> {
-    const token = `lk_${this.random.bytes(TOKEN_BYTES).toString('base64url')}`;
+    const token = newToken(this.random);
     const issued = principalOf({ token });
     try {
       await this.access.commit(principal, { ...this.issueCommand(issued, terms), reason });
@@ -207,6 +207,10 @@ export class AuthAdministration {
       throw error;
     }
     return this.role(name);
+  }
+
+  private allCredentials(): (readonly [string, StoredCredential])[] {
+    return [...this.reader.auth.credentials.all, ...this.reader.auth.logins.all];
   }
 
   private requireRole(name: string): void {

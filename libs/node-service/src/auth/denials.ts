@@ -22,7 +22,7 @@ export function unauthenticated(auth: AuthReader, { credential }: Principal): Er
       'unknown',
       `the certificate subject ${quoted(credential.slice(CERTIFICATE_PREFIX.length))} is not mapped to a role; map it or send a token`,
     );
-  const stored = auth.credentials.all.get(credential);
+  const stored = auth.stored(credential);
   if (stored === undefined) return refuse('unknown', 'the token is unknown or has been revoked');
   return refuse('expired', `the token expired at ${new Date(stored.expiresAtMs).toISOString()}`);
 }

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { CERTIFICATE_PREFIX, TOKEN_PREFIX, type CommandOrigin, type Need } from '@latchkey/state-machine';
+import type { RandomSource } from '../ports/random.js';
 import { bytesOfText } from '../wire/key-text.js';
 import type { ErrorBody } from '@latchkey/contracts';
 
@@ -15,6 +16,10 @@ export type Guard = {
   readonly denial: (found?: readonly Need[]) => ErrorBody | null;
   readonly may: (need: Need) => boolean;
 };
+
+const TOKEN_BYTES = 32;
+
+export const newToken = (random: RandomSource): string => `lk_${random.bytes(TOKEN_BYTES).toString('base64url')}`;
 
 export const ANONYMOUS: Principal = { credential: '' };
 

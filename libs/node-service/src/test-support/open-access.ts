@@ -8,6 +8,6 @@ export const OPEN_ACCESS: AccessControl = new AccessControl({
   readBarrier: () => Promise.resolve(),
   proposer: { propose: () => Promise.reject(new Error('an open cluster writes no audit entries')) },
   tokens: { requiresAuth: false, install: () => Promise.resolve() },
-  changes: { subscribe: () => () => undefined },
+  changes: { subscribe: () => () => undefined, expect: () => undefined },
   clock: { wallTimeMs: () => 0 },
 });

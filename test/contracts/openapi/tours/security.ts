@@ -1,3 +1,4 @@
+import type { TestIssuer } from '../../../support/issuer.js';
 import type { CheckedApi } from '../checked-api.js';
 
 const bearer = ({ token }: Record<string, unknown>): Record<string, string> => ({
@@ -27,6 +28,12 @@ export async function tourAccess(api: CheckedApi): Promise<void> {
   await api.ok('deleteRole', { name, force: false });
   await api.fails('NOT_FOUND', 'deleteRole', { name });
   await api.ok('getAuditLog', { limit: 50 });
+}
+
+export async function tourLogin(api: CheckedApi, issuer: TestIssuer): Promise<void> {
+  await api.ok('getLoginOptions');
+  await api.fails('UNAUTHENTICATED', 'login', { body: { jwt: await issuer.sign({ team: 'other' }) } });
+  await api.ok('login', { body: { jwt: await issuer.sign() } });
 }
 
 export async function tourSecrets(api: CheckedApi): Promise<void> {

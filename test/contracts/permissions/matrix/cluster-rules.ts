@@ -10,6 +10,9 @@ export const CLUSTER_RULES: readonly Rule[] = [
     ...['/healthz', '/readyz', '/ui', '/ui/{absent.js}', '/docs', '/docs/{absent.js}'].map((path) =>
       http(`GET ${path}`),
     ),
+    http('GET /v1/auth/login'),
+    // `test/e2e/sign-in` tests whom these admit.
+    ...['', '/begin', '/finish'].map((step) => http(`POST /v1/auth/login${step}`, {}, { isRefusedAsInvalid: true })),
     // With a token that is not valid it answers 401.
     http('GET /v1/auth', undefined, { isAnonymous: true }),
   ),

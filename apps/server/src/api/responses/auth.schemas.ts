@@ -6,6 +6,8 @@ import type {
   Grant,
   GRANT_RESOURCES,
   IssuedToken,
+  Login,
+  LoginOptions,
   RoleInfo,
   TokenInfo,
 } from '@latchkey/contracts';
@@ -28,6 +30,8 @@ export type AuthSchemas = {
   DeleteRoleResponse: Pick<RoleInfo, 'name'>;
   Token: TokenInfo;
   IssuedToken: IssuedToken;
+  Login: Login;
+  GetLoginOptionsResponse: LoginOptions;
   ListTokensResponse: { readonly tokens: readonly TokenInfo[] };
   RevokeTokenResponse: Pick<TokenInfo, 'id'>;
   CertificateMapping: CertificateMapping;

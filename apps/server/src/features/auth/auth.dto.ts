@@ -14,6 +14,7 @@ import {
 
 const IDENTITY = 'The name of a user or service.';
 const SUBJECT = 'The subject of a client certificate.';
+const MAX_JWT_CHARACTERS = 16_384;
 const ROLES = { message: 'must be a list of role names' };
 
 const IsRoles = (): PropertyDecorator =>
@@ -27,6 +28,21 @@ export class RotateTokenBody {
 export class CreateTokenBody extends RotateTokenBody {
   @IsText(IDENTITY) identity!: string;
   @IsRoles() roles!: string[];
+}
+
+export class LoginBody {
+  @IsTextLike(
+    new RegExp(`^[\\s\\S]{0,${MAX_JWT_CHARACTERS}}$`),
+    `must be a JWT of at most ${MAX_JWT_CHARACTERS} characters`,
+    'The ID token.',
+  )
+  jwt!: string;
+
+  @OptionalField() @IsText('The token of an earlier login, to extend it.') token?: string | null;
+}
+
+export class BrowserLoginBody {
+  @IsTextLike(/^https?:\/\/\S{1,8192}$/, "must be the dashboard's URL") pageUrl!: string;
 }
 
 export class CreateRoleBody {

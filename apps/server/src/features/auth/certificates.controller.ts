@@ -6,11 +6,16 @@ import { ApiRoute } from '../../api/routes/api-route.js';
 import { JsonBody, QueryFields } from '../../api/routes/route-parameters.js';
 import { ForceQuery, MapCertificateBody, UnmapCertificateQuery } from './auth.dto.js';
 import { Caller } from '../../admission/auth.guard.js';
+import { SETTINGS, type NodeSettings } from '../../settings/settings.js';
+import { refuseLoginIdentity } from './reserved-identities.js';
 
 @ApiTags('Access')
 @Controller('v1/auth/certificates')
 export class CertificatesController {
-  constructor(@Inject(AuthAdministration) private readonly auth: AuthAdministration) {}
+  constructor(
+    @Inject(AuthAdministration) private readonly auth: AuthAdministration,
+    @Inject(SETTINGS) private readonly settings: NodeSettings,
+  ) {}
 
   @Get()
   @Header('cache-control', 'no-store')
@@ -35,6 +40,7 @@ export class CertificatesController {
     @JsonBody() { subject, roles, identity }: MapCertificateBody,
     @QueryFields() { force }: ForceQuery,
   ): Promise<CertificateMapping> {
+    refuseLoginIdentity(this.settings, identity ?? subject);
     return this.auth.mapCertificate(
       principal,
       { subject, roles, identity: identity ?? undefined },

@@ -7,11 +7,16 @@ import { IdParam } from '../../api/routes/parameters.js';
 import { JsonBody, QueryFields } from '../../api/routes/route-parameters.js';
 import { CreateTokenBody, ForceQuery, RotateTokenBody } from './auth.dto.js';
 import { Caller } from '../../admission/auth.guard.js';
+import { SETTINGS, type NodeSettings } from '../../settings/settings.js';
+import { refuseLoginIdentity } from './reserved-identities.js';
 
 @ApiTags('Access')
 @Controller('v1/auth/tokens')
 export class TokensController {
-  constructor(@Inject(AuthAdministration) private readonly auth: AuthAdministration) {}
+  constructor(
+    @Inject(AuthAdministration) private readonly auth: AuthAdministration,
+    @Inject(SETTINGS) private readonly settings: NodeSettings,
+  ) {}
 
   @Get()
   @Header('cache-control', 'no-store')
@@ -27,6 +32,7 @@ export class TokensController {
     @Caller() principal: Principal,
     @JsonBody() { identity, roles, ttlMs }: CreateTokenBody,
   ): Promise<IssuedToken> {
+    refuseLoginIdentity(this.settings, identity);
     return this.auth.createToken(principal, { identity, roles, ttlMs: ttlMs ?? undefined });
   }
 
@@ -46,6 +52,7 @@ export class TokensController {
   ): Promise<IssuedToken> {
     const old = (await this.auth.listTokens(principal)).find((token) => token.id === id);
     if (old === undefined) throw wireError('NOT_FOUND', 'no token has this id');
+    refuseLoginIdentity(this.settings, old.identity);
     const lifetimeMs = old.expiresAtMs === null ? undefined : old.expiresAtMs - old.createdAtMs;
     return this.auth.createToken(principal, { identity: old.identity, roles: old.roles, ttlMs: ttlMs ?? lifetimeMs });
   }

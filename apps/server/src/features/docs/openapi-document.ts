@@ -18,7 +18,8 @@ const TAGS = {
   Browse:
     "Paged listings of what the caller may read. They come from one node's state, need no leader and may be stale.",
   Cluster: 'Health, membership and backups.',
-  Access: 'Tokens, roles, client certificates and the audit log. All but GET /v1/auth need the admin permission.',
+  Access:
+    'Tokens, roles, client certificates and the audit log. All but GET /v1/auth and the login need the admin permission.',
   Secrets: 'Rotation of the keys that encrypt secret settings.',
   Documentation: 'This document and its viewer.',
 };

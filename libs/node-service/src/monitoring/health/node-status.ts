@@ -73,7 +73,7 @@ export class NodeStatus {
   }
 
   warnings(): NonNullable<StatusResult['warnings']> {
-    const { listensBeyondLoopback = false, bootstrapToken = '', certificates = [], secretFiles } = this.settings;
+    const { listensBeyondLoopback = false, bootstrapToken = '', certificates = [], secretFiles, trust } = this.settings;
     // Until it has caught up, a node cannot know whether authentication is on. It serves no data either.
     const isOpen = bootstrapToken === '' && this.node.hasCaughtUp && !this.node.state.reader.auth.isEnabled;
     const tooOld = this.node.floor.problem();
@@ -87,6 +87,7 @@ export class NodeStatus {
         'TLS_FILES_REFUSED',
         certificates.flatMap((each) => each.refused?.() ?? []),
       ),
+      ...coded('TRUST_FILE_REFUSED', trust?.problems() ?? []),
       ...coded('STORE_FAILING', [...this.node.writeTest.problems(), ...this.node.storeFailures.problems()]),
       ...coded(
         'STORE_CORRUPT',

@@ -1,0 +1,89 @@
+import { readFile, stat } from 'node:fs/promises';
+import type { PartLogger } from '@latchkey/node-service';
+import { decodeText, messageOf } from '@latchkey/text';
+import { admit, verifiedClaims, type Admitted } from './admit.js';
+import { IssuerKeys } from './issuer-keys.js';
+import { parseTrustRules, type TrustRule } from './trust-rules.js';
+
+const POLL_INTERVAL_MS = 1_000;
+const MAX_FILE_BYTES = 1024 * 1024;
+
+/** The last valid rules of `LATCHKEY_TRUST_FILE`, and the keys of their issuers. */
+export class Trust {
+  rules: readonly TrustRule[] = [];
+  issuers: ReadonlyMap<string, IssuerKeys> = new Map();
+  private text: string | null = null;
+  private problem: string | null = null;
+  private timer: NodeJS.Timeout | undefined;
+  private isClosed = false;
+
+  private constructor(
+    private readonly path: string,
+    private readonly logger: PartLogger,
+  ) {}
+
+  /** Reads the file, and follows it until `close`. @throws Error if it is invalid */
+  static async open(path: string, logger: PartLogger): Promise<Trust> {
+    const trust = new Trust(path, logger);
+    await trust.read();
+    if (trust.problem !== null) throw new Error(trust.problem);
+    trust.follow();
+    return trust;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    clearTimeout(this.timer);
+  }
+
+  problems(): string[] {
+    if (this.problem === null) return [];
+    return [`its trust file is invalid, so it keeps the previous rules and could not restart: ${this.problem}`];
+  }
+
+  /** @throws WireError UNAUTHENTICATED; UNAVAILABLE if the issuer's keys are needed and cannot be fetched */
+  async admit(jwt: string): Promise<Admitted> {
+    const claims = await verifiedClaims(jwt, this.issuers);
+    return admit(claims, this.rules);
+  }
+
+  /** Polls, because `fs.watch` misses the swap of a parent symlink, which is how Kubernetes updates a mounted file. */
+  private follow(): void {
+    if (this.isClosed) return;
+    for (const keys of this.issuers.values()) keys.refreshIfDue();
+    const poll = async (): Promise<void> => {
+      const { problem, rules } = this;
+      await this.read();
+      if (this.problem !== null && this.problem !== problem)
+        this.logger.warn(`trust file not reloaded: ${this.problem}`);
+      if (this.rules !== rules) this.logger.info('trust file reloaded', { rules: this.rules.length });
+      this.follow();
+    };
+    this.timer = setTimeout(() => void poll(), POLL_INTERVAL_MS).unref();
+  }
+
+  private async read(): Promise<void> {
+    const before = this.text;
+    this.text = null;
+    try {
+      const stats = await stat(this.path);
+      if (!stats.isFile() || stats.size > MAX_FILE_BYTES)
+        throw new Error(`must be a file of at most ${MAX_FILE_BYTES} bytes`);
+      this.text = decodeText(await readFile(this.path));
+      if (this.text === before) return;
+      this.use(parseTrustRules(this.text, this.path));
+      this.problem = null;
+    } catch (error) {
+      this.problem = `${this.path}: ${messageOf(error)}`;
+    }
+  }
+
+  private use(rules: readonly TrustRule[]): void {
+    const keysOf = ({ issuer }: TrustRule): [string, IssuerKeys] => [
+      issuer.url,
+      Object.assign(this.issuers.get(issuer.url) ?? new IssuerKeys(issuer, this.logger), { issuer }),
+    ];
+    this.issuers = new Map(rules.map(keysOf));
+    this.rules = rules;
+  }
+}

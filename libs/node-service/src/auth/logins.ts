@@ -1,0 +1,114 @@
+import type { Login } from '@latchkey/contracts';
+import {
+  BEHAVIOURS,
+  CLUSTER_IDENTITY,
+  MAX_LOGINS,
+  MAX_LOGINS_PER_IDENTITY,
+  MAX_LOGINS_PER_RULE,
+  type LoginCommand,
+  type Refusal,
+  type StateReader,
+} from '@latchkey/state-machine';
+import type { Proposer } from '../cluster/log/proposer.js';
+import type { RandomSource } from '../ports/random.js';
+import { bodyOf } from '../wire/failures.js';
+import type { ClusterVersion } from '../cluster/upgrade/cluster-version.js';
+import { bytesOfText } from '../wire/key-text.js';
+import { errorBodyOfRefusal, WireError, wireError } from '../wire/wire-error.js';
+import { newToken, principalOf } from './principal.js';
+import { wireToken } from './wire-shapes.js';
+
+/** A write of a client is ordered behind at most this many logins of a node. */
+const MAX_PROPOSED_LOGINS = 32;
+const MAX_WAITING_LOGINS = 2_000;
+
+/** What a rule gives to a JWT that it admits. */
+export type LoginTerms = { readonly identity: string; readonly roles: readonly string[]; readonly ttlMs: number };
+
+type LoginParts = {
+  readonly reader: Pick<StateReader, 'auth'>;
+  readonly proposer: Pick<Proposer, 'propose'>;
+  readonly version: Pick<ClusterVersion, 'require'>;
+  readonly random: RandomSource;
+};
+
+/** Issues and extends the tokens of callers whose JWT a front has verified. */
+export class Logins {
+  private proposedCount = 0;
+  private readonly waiting: (() => void)[] = [];
+
+  constructor(private readonly parts: LoginParts) {}
+
+  /**
+   * @param admitted the terms of each rule that admits the JWT. A new token gets the first, and a token keeps its own, so
+   * that a rule which is added in front does not take a running client's leases
+   * @param extended the token to extend
+   * @throws WireError
+   */
+  async login(admitted: readonly [LoginTerms, ...LoginTerms[]], extended?: string): Promise<Login> {
+    const { reader, version, random } = this.parts;
+    await version.require('signing in', BEHAVIOURS.release2);
+    const token = extended ?? newToken(random);
+    const { credential } = principalOf({ token });
+    const own = reader.auth.logins.all.get(credential)?.identity;
+    const terms = admitted.find(({ identity }) => bytesOfText(identity) === own) ?? admitted[0];
+    const { identity, roles, ttlMs } = terms;
+    const isExtension = extended !== undefined;
+    const command = { isExtension, credential, identity: bytesOfText(identity), roles, ttlMs };
+    const refusal = await this.propose({ type: 'authLogin', ...command });
+    if (refusal !== null) throw this.explained(refusal, terms, isExtension);
+    const stored = reader.auth.logins.all.get(credential);
+    if (stored === undefined) throw wireError('UNAVAILABLE', 'the token was revoked during the login; retry');
+    return { token, ...wireToken(credential, stored), ttlMs };
+  }
+
+  /** Extensions go first, so that new logins cannot make a running client lose its token. */
+  private async propose(command: LoginCommand): Promise<Refusal | null> {
+    const isUrgent = command.isExtension;
+    if (this.waiting.length >= MAX_WAITING_LOGINS * (isUrgent ? 2 : 1))
+      throw wireError('OVERLOADED', 'too many logins are waiting at this node; retry later');
+    if (this.proposedCount < MAX_PROPOSED_LOGINS) this.proposedCount += 1;
+    else
+      await new Promise<void>(
+        (resolve) => void (isUrgent ? this.waiting.unshift(resolve) : this.waiting.push(resolve)),
+      );
+    try {
+      const { outcomes } = await this.parts.proposer.propose([command], { type: 'none', credential: CLUSTER_IDENTITY });
+      return outcomes[0]?.type === 'refused' ? outcomes[0] : null;
+    } catch (error) {
+      const body = bodyOf(error);
+      // A token that no caller has received does no harm, so a login may always be repeated.
+      throw body.code === 'OUTCOME_UNKNOWN'
+        ? wireError('UNAVAILABLE', 'the login was not confirmed; retry')
+        : new WireError(body);
+    } finally {
+      const next = this.waiting.shift();
+      if (next === undefined) this.proposedCount -= 1;
+      else next();
+    }
+  }
+
+  private explained(refusal: Refusal, { identity, roles }: LoginTerms, isExtension: boolean): WireError {
+    const refused = (check: string, message: string): WireError => wireError('UNAUTHENTICATED', message, { check });
+    const name = JSON.stringify(identity);
+    if (refusal.code === 'AUTH_FULL')
+      return wireError(
+        'TOO_MANY',
+        `no room for another login of ${name}: the limit is ${MAX_LOGINS_PER_IDENTITY} per identity, ${MAX_LOGINS_PER_RULE} per rule and ${MAX_LOGINS} in all; reuse tokens, or shorten the rule's ttl`,
+        { limit: 'logins' },
+      );
+    if (refusal.code === 'AUTH_EXISTS')
+      return refused(
+        'identity',
+        `a token or certificate subject has the identity ${name}; revoke it, or rename the rule`,
+      );
+    if (refusal.code !== 'AUTH_NOT_FOUND') return new WireError(errorBodyOfRefusal(refusal));
+    if (isExtension)
+      return refused('token', `the token is not a login of ${name}, or has been revoked; sign in without it`);
+    const missing = roles.filter((role) => this.parts.reader.auth.grantsOf(role) === undefined);
+    return refused(
+      'roles',
+      `the rule for ${name} names a role that does not exist: ${missing.join(', ')}; create it with "latchkey role create"`,
+    );
+  }
+}
