@@ -200,16 +200,20 @@ export class ClientCore {
   async changeCredentials(change: Credentials): Promise<void> {
     if (this.#closed !== null) throw new ClientClosedError();
     const { endpoint, session } = this;
-    const { clock, connector, heartbeat } = this.platform;
+    const { clock, connector } = this.platform;
     if (endpoint !== null && session !== null) {
       const open: Connector['open'] = (url, listener) =>
         connector.open(url, listener, { ...this.#credentials, ...change });
       await tryCredentials({ endpoint, clock, connector: { open } }, session.id, this.settings.requestTimeoutMs);
     }
+    this.useCredentials(change);
+  }
+
+  useCredentials(change: Credentials): void {
     this.#credentials = { ...this.#credentials, ...change };
     this.#endpoints.forgetFailures();
     this.#refuseAll(null);
-    heartbeat.setCredentials(this.#credentials);
+    this.platform.heartbeat.setCredentials(this.#credentials);
     this.#connection.setCredentials(this.#credentials);
   }
 
@@ -298,6 +302,7 @@ export class ClientCore {
     this.#connection.close();
     this.requests.close();
     this.sleeps.close();
+    this.platform.signIn?.stop();
     this.#closed ??= Promise.resolve();
   }
 

@@ -1,4 +1,5 @@
 import type { JobClock } from './waiting/job-clock.js';
+import type { SignIn } from './credentials/sign-in.js';
 import type { Clock } from './ports/clock.js';
 import type { Connector } from './ports/connector.js';
 import type { Heartbeat } from './ports/heartbeat.js';
@@ -13,6 +14,8 @@ export type ClientPlatform = {
   readonly newLeaseId: () => string;
   /** Lets the process exit although the client is open, except while `isBusy`. Call the result when the client has closed. */
   readonly unref?: (isBusy: () => boolean) => () => void;
+  /** Set if the client signs in. Its token is extended for as long as the session lives. */
+  readonly signIn?: Pick<SignIn, 'stop' | 'setTls'> | undefined;
   /** Default: the global `Date` and `setTimeout`, corrected by the cluster's clock. */
   readonly jobClock?: JobClock;
 };

@@ -18,6 +18,11 @@ export type ConnectOptions = {
   readonly endpoints: readonly string[];
   /** A token from `latchkey token create`. A cluster without authentication ignores it. */
   readonly token?: string | undefined;
+  /**
+   * Signs in instead of using a `token`. It returns a JWT that a rule of the nodes' trust file admits, and is called again
+   * whenever the client extends its token. A node without authentication and without a trust file needs no sign-in.
+   */
+  readonly idToken?: (() => string | Promise<string>) | undefined;
   /** Certificates for https endpoints. With this option, an endpoint without a scheme uses https. */
   readonly tls?: TlsOptions | undefined;
   /** Time without a renewal after which this client's locks expire. Default 10,000. */
@@ -44,6 +49,7 @@ export type ConnectOptions = {
 export const CONNECT_RULES: Rules<ConnectOptions> = {
   endpoints: CHECKED_LATER,
   token: CHECKED_LATER,
+  idToken: CHECKED_LATER,
   tls: CHECKED_LATER,
   sessionTtlMs: CHECKED_LATER,
   maxStallMs: CHECKED_LATER,
@@ -70,6 +76,11 @@ export function readSettings(options: ConnectOptions): ClientSettings {
     throw invalid('requestTimeoutMs', 'must be positive');
   if (options.platform !== undefined && typeof options.platform?.connect !== 'function')
     throw invalid('platform', "must come unchanged from a test cluster's connectOptions");
+  if (options.idToken !== undefined && typeof options.idToken !== 'function')
+    throw invalid('idToken', 'must be a function that returns a JWT, because a JWT expires');
+  // A test cluster's options add its token to the application's, and it signs nobody in.
+  if (options.idToken !== undefined && options.token !== undefined && options.platform === undefined)
+    throw invalid('idToken', 'and token exclude each other; pass one of them');
   const endpoints = readEndpoints(options.endpoints, options.tls === undefined ? 'http' : 'https');
   if (options.tls !== undefined && !endpoints.some((endpoint) => endpoint.startsWith('https:')))
     throw invalid('tls', 'is set, but no endpoint uses https://');

@@ -1,9 +1,12 @@
 import { ClientCore } from './client-core.js';
 import type { ConnectOptions } from './connect-options.js';
 import { checkConnectOptions, readSettings } from './connect-options.js';
+import { SignIn } from './credentials/sign-in.js';
+import { signedInConnector } from './credentials/signed-in-connector.js';
 import { Latchkey } from './latchkey.js';
 import { createHeartbeat } from './node/create-heartbeat.js';
 import { newLeaseId } from './node/lease-id.js';
+import { postLogin } from './node/post-login.js';
 import { ProcessHandles } from './node/process-handles.js';
 import { createSocketConnector } from './node/socket-connector.js';
 import { DeferredHeartbeat } from './session/deferred-heartbeat.js';
@@ -20,10 +23,25 @@ export async function connect(options: ConnectOptions): Promise<Latchkey> {
   options.signal?.throwIfAborted();
   if (options.platform !== undefined) return options.platform.connect(settings, options.signal);
   const handles = new ProcessHandles();
-  const core = new ClientCore(
+  const { clock } = handles;
+  const connector = handles.track(createSocketConnector(settings.clientName ?? undefined));
+  const signIn: SignIn | undefined =
+    options.idToken &&
+    new SignIn({
+      ...settings,
+      idToken: options.idToken,
+      tls: settings.credentials?.().tls,
+      post: postLogin,
+      clock,
+      random: Math.random,
+      connected: () => core.endpoint,
+      reconnect: (token) => core.useCredentials(token === undefined ? {} : { token }),
+    });
+  const core: ClientCore = new ClientCore(
     {
-      clock: handles.clock,
-      connector: handles.track(createSocketConnector(settings.clientName ?? undefined)),
+      clock,
+      signIn,
+      connector: signIn === undefined ? connector : signedInConnector(connector, signIn, clock),
       heartbeat: new DeferredHeartbeat(
         (credentials) => createHeartbeat(settings.endpoints, settings.clientName, credentials, { handles }),
         settings.credentials?.() ?? {},
@@ -34,6 +52,7 @@ export async function connect(options: ConnectOptions): Promise<Latchkey> {
     },
     settings,
   );
+  signIn?.start();
   await core.open(options.signal);
   return new Latchkey(core);
 }

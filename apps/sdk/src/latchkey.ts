@@ -5,6 +5,7 @@ import { CORES } from './client-internals.js';
 import { ConfigClient } from './config/config-client.js';
 import { LayeredConfig } from './config/layers/layered-config.js';
 import type { TlsOptions } from './ports/credentials.js';
+import { InvalidArgumentError } from './errors/latchkey-error.js';
 import { readTls, readToken } from './credentials/read-credentials.js';
 import type { CronFunction } from './cron/cron-definition.js';
 import {
@@ -220,12 +221,16 @@ export class Latchkey implements AsyncDisposable {
    * UnavailableError. The old token then stays in use
    */
   async setToken(token: string): Promise<void> {
+    if (this.core.platform.signIn !== undefined)
+      throw new InvalidArgumentError('a client with idToken renews its token itself');
     await this.core.changeCredentials({ token: readToken(token) });
   }
 
   /** Like `setToken`, for renewed certificates. Replaces the whole `tls` option. */
   async setTls(tls: TlsOptions): Promise<void> {
-    await this.core.changeCredentials({ tls: readTls(tls) });
+    const renewed = readTls(tls);
+    await this.core.changeCredentials({ tls: renewed });
+    this.core.platform.signIn?.setTls(renewed);
   }
 
   /** The state of the connection, the session and the connected node. */

@@ -20,6 +20,7 @@ import { NodeWebSocket, io, type Socket } from 'socket.io-client';
 import { inBackground } from '../waiting/background.js';
 import { hangUpHint, tlsFailure } from '../credentials/tls-failure.js';
 import type { Connection, ConnectionEnd, ConnectionListener, Connector } from '../ports/connector.js';
+import { readJsonBody } from './json-body.js';
 import { nodeClock } from './node-clock.js';
 import * as parser from './packet-parser.js';
 
@@ -30,7 +31,6 @@ const TAG_BYTES = 1;
  * process alive for 30 s.
  */
 const CLOSE_TIMEOUT_MS = 1_000;
-const MAX_REFUSAL_CHARACTERS = 4_096;
 
 /**
  * Opens connections over Socket.IO, with websockets only. Socket.IO's reconnection and offline buffer are off, because
@@ -262,18 +262,9 @@ function describe(endpoint: string, error: Error & { description?: unknown; data
 }
 
 async function readRefusal(response: IncomingMessage): Promise<unknown> {
-  try {
-    let text = '';
-    for await (const chunk of response.setEncoding('utf8')) {
-      text += chunk;
-      if (text.length > MAX_REFUSAL_CHARACTERS) return null;
-    }
-    const body = JSON.parse(text);
-    // A proxy's JSON may have a code, too.
-    return typeof body.retry === 'string' && typeof body.details === 'object' && body.details !== null ? body : null;
-  } catch {
-    return null;
-  }
+  const body = Object(await readJsonBody(response));
+  // A proxy's JSON may have a code, too.
+  return typeof body.retry === 'string' && typeof body.details === 'object' && body.details !== null ? body : null;
 }
 
 function errorBodyOrNull(data: unknown): ErrorBody | null {

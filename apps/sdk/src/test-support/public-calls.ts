@@ -88,6 +88,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
         options: {
           endpoints: ['n1'],
           token: 'a',
+          idToken: () => 'a.b.c',
           tls: {},
           sessionTtlMs: 5_000,
           maxStallMs: 5_000,
