@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { inspect } from 'node:util';
 import { Test } from '@nestjs/testing';
-import { connect, PermissionDeniedError } from '@latchkey/sdk';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { connect, Latchkey, PermissionDeniedError } from '@latchkey/sdk';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import {
   CronOnce,
   LatchkeyModule,
@@ -121,5 +121,49 @@ it('a shorthand takes one name or pattern', async () => {
   await cluster.issue('names', []);
   const grant = (words: string) => admin('role', 'grant', 'names', ...words.split(' '));
   for (const words of ['job', 'job ', 'once a b', 'partitions a/b']) expect((await grant(words)).code).toBe(2);
-  expect((await grant('partitions a*')).stdout).toContain('write key partitions/a*\n');
+  for (const words of ['all', 'all ', 'all a/', 'all latchkey-']) expect((await grant(words)).code).toBe(2);
+  const given = ['partitions a*', 'read config base', 'all shop.', 'job db/report', 'once migrate', 'all *'];
+  for (const words of given) await grant(words);
+  const listed = async () =>
+    [...(await admin('role', 'list')).stdout.matchAll(/^names +(.*)/gm)].map(([, text]) => text);
+  expect(await listed()).toEqual(given);
+  for (const words of given) await admin('role', 'revoke', 'names', ...words.split(' '));
+  expect(await listed()).toEqual(['-']);
+});
+
+it('a service with every feature starts after three commands, and reaches nothing else', async () => {
+  const ran = new Set<string>();
+  class Shop {
+    @LeaderOnly('shop.relay') async relay() {
+      ran.add('relay');
+    }
+    @CronOnce('* * * * * *', { name: 'shop.report', catchUp: true }) report() {
+      ran.add('report');
+    }
+    @Partitioned('shop.outbox', { count: 2 }) async send() {
+      ran.add('send');
+    }
+    @OnConfigChange('shop.app') changed() {}
+    @Locked('shop.orders/:0') async charge(_id: string) {}
+  }
+  await admin('role', 'create', 'shop');
+  await admin('role', 'grant', 'shop', 'all', 'shop.');
+  const token = (await admin('token', 'create', 'shop', '--role', 'shop')).stdout.trim();
+  const imports = [
+    LatchkeyModule.forRoot({ endpoints: [cluster.url], token }),
+    LatchkeyModule.forFeature([{ namespace: 'shop.app' }]),
+  ];
+  const app = await (await Test.createTestingModule({ imports, providers: [Shop] }).compile()).init();
+  onTestFinished(() => app.close());
+  const client = app.get(Latchkey);
+  await app.get(Shop).charge('42');
+  await client.runOnce('shop.migrate/v1', () => client.kv.put('shop.version', '1'));
+  await expect.poll(() => ran.size).toBe(3);
+  const others = [
+    () => client.lock('shopping').acquire(),
+    () => client.kv.get('shopping'),
+    () => client.runOnce('other', String),
+    () => client.config('shop.app').set('max', 1),
+  ];
+  for (const call of others) await expect(call()).rejects.toThrow(PermissionDeniedError);
 });

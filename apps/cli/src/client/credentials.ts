@@ -30,6 +30,12 @@ export function loadCredentials(sources: CredentialSources): Credentials {
   return { ...tls, token: readToken(tokenIn(credentialText(readFile(tokenFile, name), name)), name) };
 }
 
+/** @throws a usage error, which leaves out a secret that was given in place of the path */
+export function readTextOfFlag(flag: string, path: string): string {
+  const name = label(flag, path);
+  return credentialText(readFile(path, name), name);
+}
+
 /** Besides a bare token, accepts comments, quotes, a `LATCHKEY_TOKEN=` line and the output of `--json`. */
 function tokenIn(text: string): string {
   const content = text.replace(/^[^\S\r\n]*#.*$/gm, '').trim();

@@ -7,7 +7,7 @@ export function checkCertificates(evidence: Evidence): Finding[] {
       severity: 'warning',
       action: 'Issue a new one with "latchkey cert" or your own CA. The node loads it without a restart.',
     }),
-    ...findingsOfWarnings(evidence, ['TLS_FILES_REFUSED'], {
+    ...findingsOfWarnings(evidence, ['TLS_FILES_REFUSED', 'TRUST_FILE_REFUSED'], {
       severity: 'warning',
       action: 'Put valid files in their place. The node loads them without a restart.',
     }),

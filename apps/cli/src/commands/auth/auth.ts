@@ -5,10 +5,12 @@ import { printable } from '../../output/printable.js';
 import { addAuditCommand } from './audit.js';
 import { advise, requestAndPrint, timeText } from './auth-request.js';
 import { addCertificateCommands } from './certificate.js';
-import { addRoleCommands, grantText } from './role.js';
+import { addLoginCommand } from './login.js';
+import { addRoleCommands } from './role.js';
+import { grantTexts } from './shorthands.js';
 import { addTokenCommands } from './token.js';
 
-/** `auth`, `token`, `role` and `audit`. */
+/** `auth`, `login`, `token`, `role` and `audit`. */
 export function addAuthCommands(program: Command, output: Output): void {
   const auth = program
     .command('auth')
@@ -39,6 +41,7 @@ export function addAuthCommands(program: Command, output: Output): void {
       await requestAndPrint(command, output, { method: 'GET', path: '/v1/auth' }, statusText);
     });
   addCertificateCommands(auth, output);
+  addLoginCommand(program, output);
   addTokenCommands(program, output);
   addRoleCommands(program, output);
   addAuditCommand(program, output);
@@ -53,7 +56,7 @@ function statusText({ enabled, identity, roles = [], grants = [], expiresAtMs = 
     `identity        ${identity}`,
     `roles           ${roles.join(', ') || '-'}`,
     `expires         ${timeText(expiresAtMs)}`,
-    ...grants.map((grant) => `grant           ${grantText(grant)}`),
+    ...grantTexts(grants).map((grant) => `grant           ${grant}`),
   ]
     .map((line) => printable(line))
     .join('\n');

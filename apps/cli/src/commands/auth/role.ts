@@ -1,17 +1,10 @@
-import {
-  GRANT_PERMISSIONS,
-  GRANT_RESOURCES,
-  JOB_KINDS,
-  jobResources,
-  type Grant,
-  type JobKind,
-  type RoleInfo,
-} from '@latchkey/contracts';
+import { GRANT_PERMISSIONS, GRANT_RESOURCES, type Grant, type RoleInfo } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { usageError } from '../../cli-error.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import { forceOption, requestAndPrint, type ForceFlag } from './auth-request.js';
+import { grantTexts, shorthandGrants, SHORTHANDS } from './shorthands.js';
 
 const PATH = '/v1/auth/roles';
 
@@ -57,14 +50,10 @@ export function addRoleCommands(program: Command, output: Output): void {
     });
 }
 
-/** As `role grant` takes it. */
-export function grantText(grant: Grant): string {
-  return grant.permission === 'admin' ? 'admin' : `${grant.permission} ${grant.resource} ${grant.name || "''"}`;
-}
-
 function addGrantChange(parent: Command, output: Output, verb: 'grant' | 'revoke'): Command {
   const command = parent.command(verb);
   const examples = [
+    "all 'billing.'",
     'read,write config payments',
     'read key prices/',
     "lock lock 'orders/*'",
@@ -78,7 +67,7 @@ function addGrantChange(parent: Command, output: Output, verb: 'grant' | 'revoke
     .argument('<role>')
     .argument(
       '<permissions>',
-      `comma-separated: ${GRANT_PERMISSIONS.join(', ')}; or a shorthand: job <name>, partitions <group>, once <name>`,
+      `comma-separated: ${GRANT_PERMISSIONS.join(', ')}; or a shorthand: all <prefix>, job <name>, partitions <group>, once <name>`,
     )
     .argument('[resource]', GRANT_RESOURCES.join(', '))
     .argument('[name]', 'a key prefix, namespace, lock or election; a final * matches any ending')
@@ -87,30 +76,16 @@ function addGrantChange(parent: Command, output: Output, verb: 'grant' | 'revoke
       `\nExamples:\n${examples.map((each) => `  latchkey role ${verb} billing ${each}`).join('\n')}`,
     )
     .action(async (role: string, permissions: string, resource?: string, name?: string) => {
-      const kind = JOB_KINDS.find((each) => each === permissions);
+      const kind = SHORTHANDS.find((each) => each === permissions);
       const grants =
         kind !== undefined
-          ? jobGrants(kind, resource, name)
+          ? shorthandGrants(kind, resource, name)
           : permissions.split(',').map((permission) => parseGrant(permission.trim(), resource, name));
       const path = `${rolePath(role)}/${verb}${command.opts<ForceFlag>().force ? '?force=true' : ''}`;
       await requestAndPrint<RoleInfo>(command, output, { method: 'POST', path, body: { grants } }, (changed) =>
         roleTable({ roles: [changed] }),
       );
     });
-}
-
-function jobGrants(kind: JobKind, name: string | undefined, extra: string | undefined): readonly Grant[] {
-  // An empty name, as from an unset variable, would cover every job.
-  if (!name || extra !== undefined) throw usageError(`${kind} takes one name, as in "${kind} orders"; use '*' for all`);
-  if (kind === 'partitions' && name.includes('/')) throw usageError('the name of a group cannot contain "/"');
-  const { lock, key, records } = jobResources(kind, name);
-  return [
-    { permission: 'lock', resource: 'lock', name: lock },
-    ...(records === undefined ? [key] : [key, records]).flatMap((prefix): Grant[] => [
-      { permission: 'read', resource: 'key', name: prefix },
-      { permission: 'write', resource: 'key', name: prefix },
-    ]),
-  ];
 }
 
 function parseGrant(text: string, resource: string | undefined, name: string | undefined): Grant {
@@ -140,7 +115,7 @@ function rolePath(name: string): string {
 
 function roleTable({ roles }: { readonly roles: readonly RoleInfo[] }): string {
   const rows = roles.flatMap(({ name, grants }) =>
-    (grants.length === 0 ? ['-'] : grants.map(grantText)).map((grant) => ({ name, grant })),
+    (grants.length === 0 ? ['-'] : grantTexts(grants)).map((grant) => ({ name, grant })),
   );
   return formatTable(
     [
