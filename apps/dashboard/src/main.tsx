@@ -4,6 +4,7 @@ import { createRoot } from 'react-dom/client';
 import { queryClient } from './api/queries.js';
 import { ignoreDoubleClicksOnButtons } from './api/use-action.js';
 import { App } from './shell/app.js';
+import { finishSignIn } from './shell/issuer-sign-in.js';
 
 // Scroll locking and generated variables add style elements, which the content security policy forbids.
 const dialog = { defaultProps: { lockScroll: false, closeButtonProps: { 'aria-label': 'Close' } } };
@@ -13,10 +14,11 @@ const theme = createTheme({
 });
 
 ignoreDoubleClicksOnButtons();
+const signInProblem = await finishSignIn();
 createRoot(document.getElementById('root') ?? document.body).render(
   <MantineProvider theme={theme} defaultColorScheme="auto" withCssVariables={false} withGlobalClasses={false}>
     <QueryClientProvider client={queryClient}>
-      <App />
+      <App signInProblem={signInProblem} />
     </QueryClientProvider>
   </MantineProvider>,
 );

@@ -27,12 +27,14 @@ export class Dashboard {
   private constructor(
     readonly page: Page,
     private readonly allowedFailures: RegExp[],
+    private readonly origins: Set<string>,
   ) {}
 
   static async open(url: string, ...allowedFailures: RegExp[]): Promise<Dashboard> {
     const page = await browser.newPage({ reducedMotion: 'reduce' });
     page.setDefaultTimeout(PATIENT.timeout);
     const problems: string[] = [];
+    const origins = new Set([new URL(url).origin]);
     // The plan of a draft may learn of a concurrent change before the page's next poll does.
     allowedFailures.push(/(409|412).*\/-\/plan$/);
     // The dialog of an undo asks whether all of the change can go back.
@@ -50,19 +52,23 @@ export class Dashboard {
       void dialog.dismiss();
     });
     page.on('request', (request) => {
-      if (new URL(request.url()).origin !== new URL(url).origin) problems.push(`request to ${request.url()}`);
+      if (!origins.has(new URL(request.url()).origin)) problems.push(`request to ${request.url()}`);
     });
     onTestFinished(async () => {
       await page.close();
       expect(problems).toEqual([]);
     });
     await page.goto(url);
-    return new Dashboard(page, allowedFailures);
+    return new Dashboard(page, allowedFailures, origins);
   }
 
   /** Chromium logs every failed request as an error, including one that a test provokes. */
   allowFailedRequests(pattern: RegExp): void {
     this.allowedFailures.push(pattern);
+  }
+
+  allowOrigin(origin: string): void {
+    this.origins.add(origin);
   }
 
   button(name: string | RegExp, scope: Page | Locator = this.page): Locator {

@@ -34,6 +34,7 @@ import { QueuesPage } from '../queues/queues-page.js';
 import { SessionsPage } from '../sessions/sessions-page.js';
 import { restoreDrafts, useUnsavedDrafts } from '../namespace/drafts.js';
 import { Brand } from './brand.js';
+import { CliToken } from './cli-token.js';
 import { FreshnessBadge, FreshnessNotice } from './freshness.js';
 import { hrefOf, useRoute } from './route.js';
 import { SignOut } from './sign-out.js';
@@ -51,6 +52,7 @@ const PAGES = [
 
 export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): ReactNode {
   const route = useRoute();
+  const token = storedToken();
   const heading = useRef<HTMLHeadingElement>(null);
   const [isMenuOpen, setMenuOpen] = useState(false);
   const page = PAGES.find(({ id }) => id === route.page) ?? PAGES[0];
@@ -92,7 +94,10 @@ export function Layout({ auth }: { readonly auth: AuthInfo | undefined }): React
           <Text size="xs" c="dimmed" className="wrap">
             {auth && (auth.enabled ? `Signed in as ${auth.identity}` : 'Authentication is off')}
           </Text>
-          {storedToken() !== null && <SignOut />}
+          {token !== null && typeof auth?.expiresAtMs === 'number' && (
+            <CliToken token={token} expiresAtMs={auth.expiresAtMs} />
+          )}
+          {token !== null && <SignOut />}
         </Stack>
       </aside>
       <Stack component="main" w="100%" maw={1500} mx="auto">

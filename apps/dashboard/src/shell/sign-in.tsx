@@ -1,9 +1,11 @@
-import { Button, Center, Paper, Stack, Text, TextInput, Title } from '@mantine/core';
-import { focusManager } from '@tanstack/react-query';
+import type { LoginOptions } from '@latchkey/contracts';
+import { Button, Center, Divider, Paper, Stack, Text, TextInput, Title } from '@mantine/core';
+import { focusManager, useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode, type SyntheticEvent } from 'react';
-import { storeToken } from '../api/request.js';
+import { request, storeToken } from '../api/request.js';
 import { allowReload } from '../namespace/drafts.js';
 import { Brand } from './brand.js';
+import { beginSignIn } from './issuer-sign-in.js';
 
 /** Reloads, so that nothing that the previous token read stays in memory. */
 export function switchToken(token: string | null): void {
@@ -17,6 +19,12 @@ export function switchToken(token: string | null): void {
 export function SignIn({ refusal }: { readonly refusal: string | null }): ReactNode {
   const [token, setToken] = useState('');
   const [problem, setProblem] = useState(refusal);
+  const options = useQuery({
+    queryKey: ['login'],
+    queryFn: () => request<LoginOptions>('auth/login'),
+    refetchInterval: false,
+  });
+  const hasIssuer = options.data?.dashboard === true;
   const submit = (event: SyntheticEvent): void => {
     event.preventDefault();
     if (/^[!-~]{1,256}$/.test(token.trim())) switchToken(token.trim());
@@ -30,8 +38,22 @@ export function SignIn({ refusal }: { readonly refusal: string | null }): ReactN
           <Title order={1} size="h3">
             Sign in
           </Title>
+          {hasIssuer && (
+            <>
+              <Button onClick={() => void beginSignIn().catch(({ message }: Error) => setProblem(message))}>
+                Sign in
+              </Button>
+              {problem !== null && (
+                <Text role="alert" className="wrap">
+                  {problem}
+                </Text>
+              )}
+              <Divider label="or" />
+            </>
+          )}
           <Text c="dimmed">
-            This cluster requires a token. It is kept in this browser tab until you sign out or close it.
+            {hasIssuer ? 'Enter a token.' : 'This cluster requires a token.'} It is kept in this browser tab until you
+            sign out or close it.
           </Text>
           <TextInput
             label="Token"
@@ -39,10 +61,12 @@ export function SignIn({ refusal }: { readonly refusal: string | null }): ReactN
             autoComplete="off"
             autoFocus
             value={token}
-            error={problem}
+            error={hasIssuer ? null : problem}
             onChange={(event) => setToken(event.target.value)}
           />
-          <Button type="submit">Sign in</Button>
+          <Button type="submit" variant={hasIssuer ? 'default' : 'filled'}>
+            {hasIssuer ? 'Use token' : 'Sign in'}
+          </Button>
         </Stack>
       </Paper>
     </Center>
