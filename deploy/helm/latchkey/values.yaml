@@ -38,6 +38,9 @@ existingSecret: ''
 auth:
   # Once a cluster has had authentication, it cannot be turned off.
   enabled: true
+  # The rules of the trust file, by which callers sign in with a JWT. A change restarts no node.
+  # For this cluster's own issuer, a rule can name /etc/latchkey/kubernetes/ca.crt and /etc/latchkey/kubernetes/token.
+  trust: []
 
 tls:
   # For both clients and peers.

@@ -1,5 +1,10 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { runCli } from '../../support/cli.js';
 import { runDoctor } from '../../support/doctor.js';
+import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { httpCall } from '../compatibility/http-call.js';
 import { RELEASE } from './released-build.js';
@@ -17,6 +22,14 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 it('doctor warns of the different versions, and of nothing else', async () => {
   await expect.poll(() => runDoctor(cluster.endpoints)).toEqual({ code: 1, found: ['warning versions n1 n2 n3'] });
+});
+
+it('a login at a released node says what it needs', async () => {
+  const endpoints = [cluster.url('n1')];
+  await expect(connect({ endpoints, idToken: () => 'a.b.c' })).rejects.toThrow('needs Latchkey 2.0');
+  const jwtFile = join(scratchDirectory(), 'jwt');
+  writeFileSync(jwtFile, 'a.b.c');
+  expect((await runCli(endpoints, ['login', '--id-token-file', jwtFile])).stderr).toContain('needs Latchkey 2.0');
 });
 
 it.each(['n1', 'n2'])('both builds accept the same keepalives while %s leads', async (leader) => {

@@ -57,6 +57,10 @@ Kubernetes expands only variables that are defined earlier in the list.
 - name: LATCHKEY_AUTH
   value: 'off'
 {{- end }}
+{{- if .Values.auth.trust }}
+- name: LATCHKEY_TRUST_FILE
+  value: /etc/latchkey/trust/trust.yaml
+{{- end }}
 - name: LATCHKEY_QUOTA_BYTES
   value: {{ mul .Values.quotaMiB 1048576 | quote }}
 - name: NODE_OPTIONS

@@ -7,6 +7,7 @@
 {{- $selector := dict "matchLabels" (include "latchkey.selectorLabels" . | fromYaml) -}}
 {{- $scheme := include "latchkey.scheme" . | upper -}}
 {{- $isAutomatic := include "latchkey.isAutomatic" . -}}
+{{- $readsOwnIssuer := contains "/etc/latchkey/kubernetes/" (toJson .Values.auth.trust) -}}
 {{- include "latchkey.requireHook" . -}}
 {{- $mayShare := ternary (dict "latchkey/anti-affinity" "preferred") dict (eq .Values.antiAffinity "preferred") -}}
 apiVersion: apps/v1
@@ -139,6 +140,12 @@ spec:
             {{- else }}
             - { name: data, mountPath: /var/lib/latchkey }
             {{- end }}
+            {{- if .Values.auth.trust }}
+            - { name: latchkey-trust, mountPath: /etc/latchkey/trust, readOnly: true }
+            {{- end }}
+            {{- if $readsOwnIssuer }}
+            - { name: latchkey-issuer, mountPath: /etc/latchkey/kubernetes, readOnly: true }
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -183,6 +190,23 @@ spec:
                     - { key: {{ quote $.Values.storage.postgres.key }}, path: {{ index $pods $ordinal }} }
               {{- end }}
               {{- end }}
+        {{- end }}
+        {{- if .Values.auth.trust }}
+        - name: latchkey-trust
+          configMap:
+            name: {{ $name }}-trust
+        {{- end }}
+        {{- if $readsOwnIssuer }}
+        # Every service account may read the issuer's keys, so this one needs no Role.
+        - name: latchkey-issuer
+          projected:
+            defaultMode: 288
+            sources:
+              - serviceAccountToken: { path: token }
+              - configMap:
+                  name: kube-root-ca.crt
+                  items:
+                    - { key: ca.crt, path: ca.crt }
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -17,13 +17,13 @@ const HISTORY = `
   git init -q -b main && git config user.name test && git config user.email test
   echo old > settings/.note && git add settings && git commit -qm Begin
   git switch -qc proposed
-  echo 'limits: { max: 50 }' > settings/base.yaml && touch unreviewed.mjs && ln -s ../deploy.token settings/.link
+  echo 'limits: { max: 50 }' > settings/base.yaml && touch unreviewed.mjs && ln -s ../trust.yaml settings/.link
   git add settings unreviewed.mjs && git commit -qm 'Lower the limit'
   git switch -q main && echo new > settings/.note && git commit -qam Continue`;
 
 const WORKFLOW_PAGE = 'docs/operate/settings-workflow.md';
 
-/** Goes on with the workflow's page, and runs the `git` and `latchkey` commands of each job, with the token of the job's environment. */
+/** Goes on with the workflow's page, and runs the `git` and `latchkey` commands of each job. `test/e2e/sign-in` runs their logins. */
 async function runsTheWorkflow(run: PageRun): Promise<void> {
   for (const block of codeBlocks({ path: WORKFLOW_PAGE, text: readSource(WORKFLOW_PAGE) }, /.*/))
     await run.step(parseBlock(block));
@@ -35,8 +35,7 @@ async function runsTheWorkflow(run: PageRun): Promise<void> {
     expect(environment).toBe(name === 'sync' ? 'settings-deploy' : 'settings-review');
     const scripts = steps.map((step) => step.run ?? '').filter((script) => /\b(git|latchkey) /.test(script));
     const quick = scripts.join('\n').replace('config sync', 'config sync --bake 100ms');
-    const role = environment.replace('settings-', '');
-    return run.shell(`export PROPOSED=proposed LATCHKEY_TOKEN=$(cat ${role}.token)\n${quick}`).exitCode;
+    return run.shell(`export PROPOSED=proposed\n${quick.replace(/^LATCHKEY_TOKEN=.*/m, '')}`).exitCode;
   };
   expect(await run.shell(HISTORY).exitCode).toBe(0);
 

@@ -59,6 +59,7 @@ const GROUPS: Readonly<Record<string, Partial<Record<VariableName, Setting>>>> =
       'bootstrapTokenFile',
     ],
     LATCHKEY_RECOVERY_TOKEN: ['[Replaces a lost admin token](permissions.md#bootstrap-and-recovery)'],
+    LATCHKEY_TRUST_FILE: ['The rules by which callers [sign in](sign-in.md) with a JWT'],
     LATCHKEY_ENCRYPTION_KEYS: ['Keys for [secret settings](../operate/encryption-keys.md)', 'encryptionKeysFile'],
     LATCHKEY_CLIENT_TLS_CERT_FILE: [`Certificate that turns on ${TLS} for the client port`, 'nodes[].tls.certFile'],
     LATCHKEY_CLIENT_TLS_KEY_FILE: ['Private key of that certificate', 'nodes[].tls.keyFile'],
