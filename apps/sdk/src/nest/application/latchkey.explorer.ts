@@ -8,7 +8,7 @@ import { withoutGrantCommands } from '../../jobs/grant-commands.js';
 import { ChangeHandler } from '../config/change-handler.js';
 import { getLiveConfigToken } from '../config/live-config.decorator.js';
 import { cronTasks } from '../cron/cron-tasks.js';
-import { isTransactionSource } from '../locks/transactions.js';
+import { isTransactionSource } from '../locks/transaction-source.js';
 import { logFailure } from '../logging.js';
 import { bindRuntime } from '../method-wrapper.js';
 import { partitionTasks } from '../partitions/partition-tasks.js';

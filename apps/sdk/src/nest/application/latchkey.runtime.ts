@@ -10,7 +10,7 @@ import { jobClockOf } from '../../jobs/corrected-clock.js';
 import type { JobLog } from '../../jobs/job-logger.js';
 import { Problems } from '../../jobs/problems.js';
 import { Campaign } from '../leader/campaign.js';
-import type { TransactionSource } from '../locks/transactions.js';
+import type { TransactionSource } from '../locks/transaction-source.js';
 import { logger } from '../logging.js';
 import { LATCHKEY_OPTIONS, waitsForClientWork, type LatchkeyModuleOptions } from '../module-options.js';
 import { SHUTDOWN_WAIT_MS, shuttingDown } from '../../locks/lock-waits.js';

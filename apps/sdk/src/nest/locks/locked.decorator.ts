@@ -6,7 +6,7 @@ import type { SqlRunner } from '../../fencing/sql-runner.js';
 import type { Latchkey } from '../../latchkey.js';
 import { enclosingFrames } from '../../locks/call-chain.js';
 import { checkMaxHold } from '../../locks/hold-limit.js';
-import type { AcquireOptions, FencedContext, LockHandle } from '../../locks/lock-handle.js';
+import type { AcquireOptions, FencedContext, LockHandle, SemaphoreAcquireOptions } from '../../locks/lock-handle.js';
 import { shuttingDown } from '../../locks/lock-waits.js';
 import { CHECKED_LATER, FLAG, optional, optionCheck, type Rules } from '../../options/option-checks.js';
 import { childController } from '../../waiting/races.js';
@@ -96,25 +96,11 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
       // The start has not seen a module that is loaded lazily.
       if (!wasCalled) hookPg();
       wasCalled = true;
-      const acquire = {
-        owner,
-        waitMs,
-        ...(maxHoldMs === undefined ? {} : { maxHoldMs }),
-        ...(weight === undefined ? {} : { weight: typeof weight === 'function' ? weight(...args) : weight }),
-        // A nested call is part of running work, which shutdown lets finish.
-        ...(isHoldingLock() ? {} : runtime.waitLimit(waitMs)),
-      };
+      const acquire = acquireOptions({ owner, waitMs, maxHoldMs, weight }, runtime, args);
       let hasRun = false;
       const work = (held: FencedContext): Promise<unknown> => {
         hasRun = true;
-        // A leader's or a job's function has a frame too, but no lock that this call could have taken.
-        const own = enclosingFrames().findLast(({ entry }) => entry !== null);
-        if (own === undefined) return proceed(held);
-        return proceed(held, () => own.entry !== null && enclosingFrames().includes(own)).catch((error: unknown) => {
-          // Node wraps the reason of an aborted signal, which would hide it from exception filters.
-          const { name: errorName, cause } = Object(error);
-          throw errorName === 'AbortError' && held.signal.aborted && cause === held.signal.reason ? cause : error;
-        });
+        return callMethod(proceed, held);
       };
       const names = namesOf(args);
       const list = [names].flat();
@@ -158,6 +144,37 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
     });
     outlastDecorators(wrapper, target, key);
   };
+}
+
+function acquireOptions(
+  {
+    owner,
+    waitMs,
+    maxHoldMs,
+    weight,
+  }: Pick<LockedOptions, 'owner' | 'maxHoldMs'> & { waitMs: number; weight: LockedOptions['weight'] },
+  runtime: LatchkeyRuntime,
+  args: readonly unknown[],
+): SemaphoreAcquireOptions {
+  return {
+    owner,
+    waitMs,
+    ...(maxHoldMs === undefined ? {} : { maxHoldMs }),
+    ...(weight === undefined ? {} : { weight: typeof weight === 'function' ? weight(...args) : weight }),
+    // A nested call is part of running work, which shutdown lets finish.
+    ...(isHoldingLock() ? {} : runtime.waitLimit(waitMs)),
+  };
+}
+
+function callMethod(proceed: Parameters<Around>[0]['proceed'], held: FencedContext): Promise<unknown> {
+  // A leader's or a job's function has a frame too, but no lock that this call could have taken.
+  const own = enclosingFrames().findLast(({ entry }) => entry !== null);
+  if (own === undefined) return proceed(held);
+  return proceed(held, () => own.entry !== null && enclosingFrames().includes(own)).catch((error: unknown) => {
+    // Node wraps the reason of an aborted signal, which would hide it from exception filters.
+    const { name: errorName, cause } = Object(error);
+    throw errorName === 'AbortError' && held.signal.aborted && cause === held.signal.reason ? cause : error;
+  });
 }
 
 /** `handle.run`, except that a caller which waits with a connection gives up if its pool needs that. */

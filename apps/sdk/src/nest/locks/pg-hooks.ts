@@ -1,7 +1,7 @@
 // `pg` has no event for a statement or for a request to a pool, so `@Locked` wraps those two methods, as a tracer does.
 // That also shows it the transactions of every library that runs on `pg`.
 import { AsyncResource } from 'node:async_hooks';
-import { createRequire } from 'node:module';
+import Module from 'node:module';
 import { connectHolder, noteBorrowed, type PgPool, type Served } from './crowded-pools.js';
 import { noteOuterBegin } from './outer-calls.js';
 import { noteBegin } from './pg-transactions.js';
@@ -19,7 +19,8 @@ const pools = new WeakSet<PgPool>();
 
 /** Covers each copy of `pg` that the process has loaded, because a library may bring its own. */
 export function hookPg(): void {
-  const { cache } = createRequire(process.execPath);
+  // webpack replaces the calls of `createRequire` that it recognises.
+  const { cache } = Reflect.get(Module, 'createRequire')(process.execPath);
   for (const path of Object.keys(cache).filter((each) => PG_MAIN.test(each))) {
     const { Client, Pool } = Object(cache[path]?.exports);
     // A test may have replaced the module.

@@ -12,6 +12,7 @@ import { poolOf, type PgPool } from './crowded-pools.js';
 import { Enclosure } from './enclosure.js';
 import { outerClients } from './outer-calls.js';
 import { inheritedClient, transactionOf, type PgTransaction } from './pg-transactions.js';
+import type { TransactionSource } from './transaction-source.js';
 
 type DataSource = { readonly subscribers: object[]; readonly manager?: unknown };
 /** TypeORM 1 renamed `connection` to `dataSource`. */
@@ -23,17 +24,8 @@ type QueryRunner = SqlRunner & {
 };
 type Event = { readonly queryRunner: QueryRunner; readonly query?: string };
 
-/** TypeORM's `DataSource`, whose manager typeorm-transactional replaces during a transaction, or the `TransactionHost` of nestjs-cls. */
-export type TransactionSource = { readonly manager?: unknown; readonly tx?: unknown; isTransactionActive?(): boolean };
-
 /** TypeORM has no event for a transaction whose connection is lost or released. */
 const RUNNER_POLL_MS = 250;
-
-/** Checks only the prototype, because a provider may be a proxy that works only during a request. */
-export function isTransactionSource(provider: object): provider is TransactionSource {
-  const prototype: object = Object.getPrototypeOf(provider) ?? {};
-  return ['createQueryRunner', 'isTransactionActive'].some((name) => name in prototype);
-}
 
 const enclosures = new WeakMap<object, Enclosure>();
 /** The enclosures of opaque transactions whose end is known. */

@@ -1,0 +1,8 @@
+/** TypeORM's `DataSource`, whose manager typeorm-transactional replaces during a transaction, or the `TransactionHost` of nestjs-cls. */
+export type TransactionSource = { readonly manager?: unknown; readonly tx?: unknown; isTransactionActive?(): boolean };
+
+/** Checks only the prototype, because a provider may be a proxy that works only during a request. */
+export function isTransactionSource(provider: object): provider is TransactionSource {
+  const prototype: object = Object.getPrototypeOf(provider) ?? {};
+  return ['createQueryRunner', 'isTransactionActive'].some((name) => name in prototype);
+}
