@@ -1,8 +1,8 @@
 // Locks that hang for a real minute. The cases wait side by side.
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect, LockHeldError, type Latchkey } from '@latchkey/sdk';
+import { connect, LockHeldError, type CronContext, type Latchkey } from '@latchkey/sdk';
 import { expect, it, onTestFinished } from 'vitest';
-import { countsOf, listOf } from './asking.js';
+import { countsOf, listOf, SILENT } from './asking.js';
 import { startPair } from '../standby/pair.js';
 import { runCli } from '../../support/cli.js';
 import { ServerCluster } from '../../support/server-cluster.js';
@@ -56,4 +56,29 @@ it('lists hung locks on every node, and through a standby and its takeover', OPT
   await active.program.stop('SIGKILL');
   await standby.active();
   await expect.poll(() => namesAt(standby.url), { timeout: 120_000 }).toEqual(['paired']);
+});
+
+it('lists a rare job that hangs, and not one that saves checkpoints', { timeout: 300_000 }, async () => {
+  await using cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  const url = cluster.url('n1');
+  const client = await clientOf(url);
+  const end = new AbortController();
+  onTestFinished(() => end.abort());
+  for (const name of ['busy', 'hung']) {
+    let count = 0;
+    const work = async ({ save }: CronContext): Promise<void> => {
+      if (++count !== 4) return;
+      for (let step = 0; !end.signal.aborted; await delay(1_000)) if (name === 'busy') await save(++step);
+    };
+    await client.cron(name, '0 3 1 1 *', work, { logger: SILENT });
+    const run = (year: number): Promise<unknown> =>
+      client.job(name).run({ fireTime: new Date(`${year}-01-01T03:00Z`) });
+    for (const year of [2020, 2021, 2022]) await run(year);
+    run(2023).catch(() => undefined);
+  }
+  await expect.poll(() => namesAt(url), { timeout: 120_000, interval: 1_000 }).toEqual(['hung']);
+  const { command = '' } = (await listOf(url)).problems[0] ?? {};
+  for (const each of command.split('; '))
+    expect(await runCli([url], each.split(' ').slice(1))).toMatchObject({ code: 0 });
+  expect(await namesAt(url)).toEqual([]);
 });
