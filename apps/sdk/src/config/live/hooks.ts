@@ -6,7 +6,7 @@ import { hasCode } from '../../errors/latchkey-error.js';
 import { detached } from '../../locks/call-chain.js';
 import { warnOnce } from '../../options/option-warnings.js';
 import type { Candidate, Findings } from '../readers/reader.js';
-import { isMasked, notRevealed, withholdField } from '../secrets/withheld.js';
+import { hideField, isMasked, notRevealed, withheldAt } from '../secrets/withheld.js';
 import type { ConfigState } from './config-feed.js';
 import { findingsOf } from './findings.js';
 import { appliedBy, refuseGeneratorFunction, healthOf } from './hook-results.js';
@@ -179,23 +179,34 @@ export class Hooks<Value extends object> {
       error: () => notRevealed(key, advice),
       names: key === path ? [] : key.slice(folderOf(path).length).split('/'),
     }));
-    const withhold = (object: unknown, { error, names }: (typeof hidden)[number]): void => {
+    const hide = (object: unknown, { error, names }: (typeof hidden)[number]): void => {
       const [holder, name] = [fieldAt(object, names.slice(0, -1)), names.at(-1)];
       if (name === undefined) throw error();
-      if (isContainer(holder)) withholdField(holder, name, error);
+      if (isContainer(holder)) hideField(holder, name, error);
     };
-    for (const secret of hidden) withhold(input, secret);
+    const withheld = (object: unknown, secrets: typeof hidden): Value =>
+      secrets.reduce((each, { names, error }) => withheldAt(each, names, error), object) as Value;
+    for (const secret of hidden) hide(input, secret);
     // Without a validator the caller only names the shape.
-    if (validate === undefined) return input as Value;
-    const output = await this.#enter(() => validated(validate, input, path, secretPaths)).catch((error: unknown) => {
+    if (validate === undefined) return withheld(input, hidden);
+    const run = (given: unknown): Promise<Value> => this.#enter(() => validated(validate, given, path, secretPaths));
+    const probe = hidden.length === 0 ? null : copyOfJson(input);
+    const output = await run(input).catch((error: unknown) => {
       throw hidden.find(({ names }) => isViolationAt(error, `/${names.join('/')}`))?.error() ?? error;
     });
+    if (probe === null) return output;
     for (const secret of hidden) {
       // A class fills in its default without reading the field.
       if (fieldAt(output, secret.names) !== undefined) throw secret.error();
-      withhold(output, secret);
+      hide(output, secret);
+      Reflect.set(Object(fieldAt(probe, secret.names.slice(0, -1))), secret.names.at(-1) ?? '', null);
     }
-    return output;
+    // A field that the validator drops would be in no copy, even if it were revealed.
+    const kept = await run(probe).catch(() => probe);
+    return withheld(
+      output,
+      hidden.filter(({ names }) => fieldAt(kept, names) !== undefined),
+    );
   }
 
   async #call<Result>(name: string, hook: (limitMs: number) => Promise<Result>): Promise<Result> {

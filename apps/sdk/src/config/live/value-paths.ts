@@ -19,7 +19,7 @@ const isLiteral = (value: unknown): boolean =>
 /** Reads a member of an object or of a Map, because class-transformer may turn an object into a Map. */
 function memberOf(parent: unknown, name: string): unknown {
   if (!isLiteral(parent) && types.isMap(parent)) return parent.get(name);
-  // A withheld secret is not enumerable, and throws when it is read.
+  // A withheld secret throws unless it is read as a copy would.
   return isContainer(parent) && Object.prototype.propertyIsEnumerable.call(parent, name) ? parent[name] : undefined;
 }
 

@@ -1,7 +1,7 @@
 // A program gets a secret or an error. The mask would pass for a password, and so would a default in place of a missing field.
 import { isFolder } from '@latchkey/config/rules';
 import { SECRET_MASK } from '@latchkey/contracts';
-import { hasCode, LatchkeyError } from '../../errors/latchkey-error.js';
+import { LatchkeyError } from '../../errors/latchkey-error.js';
 import type { RevealOptions } from './reveal.js';
 
 export type MaskOptions = RevealOptions & {
@@ -16,35 +16,56 @@ export const isMasked = ({ secret, value }: Entry): boolean => secret === true &
 export const notRevealed = (key: string, advice = 'read it with reveal: true'): LatchkeyError =>
   new LatchkeyError('SECRET_UNAVAILABLE', `${key} is a secret; ${advice}`, { details: { reason: 'notRevealed', key } });
 
-/** Makes a field throw when it is read. It is not enumerable, so code that copies or logs the object keeps working. */
-export function withholdField(object: object, name: string, error: () => Error): void {
+/** Makes a field throw when it is read. Code that goes through the object's fields does not meet it. */
+export function hideField(object: object, name: string, error: () => Error): void {
   const get = (): never => {
     throw error();
   };
   Reflect.defineProperty(object, name, { get, enumerable: false, configurable: true });
 }
 
-/** The value of a secret in a list. It can be passed around with the other values, but not used. */
-function unusable(key: string): object {
-  const harmless = { toJSON: () => undefined, [Symbol.for('nodejs.util.inspect.custom')]: () => `[secret ${key}]` };
-  return new Proxy(harmless, {
-    get: (_, name) => {
-      if (typeof name === 'symbol' || ['toJSON', 'then', 'constructor'].includes(name))
-        return Reflect.get(harmless, name);
-      throw notRevealed(key);
+/**
+ * Gives the object with a field that throws when it is read. A copy gets a value that cannot be used: it must not fail for a program
+ * that needs only the other fields, nor lack the field, which a default would then fill. Only a proxy can tell a copy from a read,
+ * because a copy first asks whether the field is enumerable.
+ */
+export function withheldAt(value: unknown, [name, ...rest]: readonly string[], error: () => Error): unknown {
+  if (name === undefined || Object.prototype.toString.call(value) !== '[object Object]') return value;
+  const object: Record<string, unknown> = Object.isFrozen(value) ? { ...Object(value) } : value;
+  if (rest.length > 0)
+    return Object.hasOwn(object, name)
+      ? Object.assign(object, { [name]: withheldAt(object[name], rest, error) })
+      : value;
+  let isListed = false;
+  const get = (): object => {
+    if (!isListed) throw error();
+    isListed = false;
+    return unusable(name, error);
+  };
+  Reflect.defineProperty(object, name, { get, enumerable: true, configurable: true });
+  return new Proxy(object, {
+    getOwnPropertyDescriptor: (target, asked) => {
+      if (asked === name) {
+        isListed = true;
+        void Promise.resolve().then(() => (isListed = false));
+      }
+      return Reflect.getOwnPropertyDescriptor(target, asked);
     },
   });
 }
 
-/** For an object whose fields are about to be copied. A copy would lack a withheld one, and its reader would use a default. */
-export function keepWithheldInCopies(object: object): void {
-  for (const name of Object.getOwnPropertyNames(object))
-    try {
-      Reflect.get(object, name);
-    } catch (error) {
-      if (!hasCode(error, 'SECRET_UNAVAILABLE')) throw error;
-      Reflect.defineProperty(object, name, { value: unusable(name), enumerable: true });
-    }
+const toJSON = (): undefined => undefined;
+
+/** The value of a secret in a list or a copy. It can be passed around with the other values, but not used. */
+function unusable(key: string, error: () => Error = () => notRevealed(key)): object {
+  const harmless = { toJSON, [Symbol.for('nodejs.util.inspect.custom')]: () => `[secret ${key}]` };
+  return new Proxy(harmless, {
+    get: (_, name) => {
+      if (typeof name === 'symbol' || ['toJSON', 'then', 'constructor'].includes(name))
+        return Reflect.get(harmless, name);
+      throw error();
+    },
+  });
 }
 
 /** A merged object may have a secret in any field. */
@@ -54,9 +75,9 @@ function withoutMasks(key: string, value: unknown): unknown {
   const copy = Object.fromEntries(
     Object.entries(value).map(([name, field]) => [name, withoutMasks(`${key}/${name}`, field)]),
   );
-  for (const name of Object.keys(value))
-    if (value[name] === SECRET_MASK) withholdField(copy, name, () => notRevealed(`${key}/${name}`));
-  return copy;
+  return Object.keys(value)
+    .filter((name) => value[name] === SECRET_MASK)
+    .reduce<unknown>((object, name) => withheldAt(object, [name], () => notRevealed(`${key}/${name}`)), copy);
 }
 
 /** An entry of a list, as a program gets it. */

@@ -1,6 +1,5 @@
 import timers from 'node:timers';
 import { CORES } from '../../client-internals.js';
-import { keepWithheldInCopies } from '../../config/secrets/withheld.js';
 import type { ConnectOptions } from '../../connect-options.js';
 import { rethrowWithMissingGrants } from '../../jobs/access.js';
 import { optionCheck } from '../../options/option-checks.js';
@@ -43,7 +42,6 @@ export function latchkeyConfigLoader<Value extends object = Record<string, unkno
     try {
       const live = await openLive(client, { ...source, report: false });
       live.close();
-      keepWithheldInCopies(Object(live.value));
       return live.value;
     } catch (error) {
       return await rethrowWithMissingGrants(error, client, () => configGrants(options));
