@@ -108,6 +108,7 @@ it('warns of keys that hide a flag, at a save and at a rollback, and replaces th
   await ui.button('Dismiss').click();
   await ui.button(`Roll back to revision ${revision}`).click();
   await ui.button('Roll back').click();
+  await ui.button('Roll back only this part').click();
   await warned.waitFor();
   await ui.shows(`roll back to revision ${revision}`);
 
