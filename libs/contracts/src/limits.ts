@@ -78,6 +78,8 @@ export const DEFAULT_ROLLOUT_TIMEOUT_MS = 10_000;
  * it rejects the value itself, so this limit is for a process that hangs.
  */
 export const PROMOTION_APPLY_TIMEOUT_MS = 300_000;
+/** The longest that a plain write waits for its readers. With the write itself, it stays below 2 seconds. */
+export const MAX_WRITE_WAIT_MS = 1_500;
 /** A canary reports its health about once a second. */
 export const MIN_ROLLOUT_TIMEOUT_MS = 2_000;
 export const MAX_ROLLOUT_TIMEOUT_MS = 60 * 60 * 1000;

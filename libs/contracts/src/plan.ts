@@ -29,21 +29,15 @@ export type ConfigWarning = {
 
 /**
  * What a write did that is worth knowing, and is no mistake. `strict` ignores notes, and later releases may add codes.
- * - `STORED_WHOLE`: a schema made an import store a map as one setting.
  * - `REPLACED`: an import replaces the value of another author.
- * - `SPELLING`: a strict import has a `FILE` warning about a value that does not change.
  * - `SECRET_KEPT`: a new key is encrypted because it is named like a secret, or a secret that the write covers stays as it is.
  * - `PLAIN_COPY`: a setting, or a past version of it, has a plain value that is named like a secret.
  * - `EDIT_BREAKS_SCHEMA`: a sync keeps a hand edit that the file's schema refuses.
- * - `SCHEMA_NOT_STORED`: a sync checked a file against a schema that the cluster does not enforce.
  * - `SHARED`: another source's file has a key that a sync adopts or drops.
  * - `OTHER_SOURCE`: another source's key overrides a file's value, or is not taken over.
- * - `OLD_NAMESPACE`: a new folder's file has no readers, and services read its keys from another namespace.
  * - `PART_OF_COMMIT`: an undo of all has nothing left to do, or another sync may have been of the same commit.
- * - `FORM_LOST`: a sync deletes a key whose name, type or whole map it had adopted.
- * - `HIDES_EDIT`: an undo hides a hand edit or a secret of another layer.
+ * - `HIDES_EDIT`: an undo hides a hand edit of another layer.
  * - `BASE_ERASED`: after a purge, a sync cannot tell whether the file has changed a key that was edited by hand.
- * - `FORM_KEPT`: a synced key keeps the name, type, whole map or order of fields that is stored.
  */
 export type ConfigNote = { readonly code: string; readonly keys: readonly string[]; readonly message: string };
 

@@ -68,6 +68,25 @@ describe('a write that a reader rejects', () => {
     expect(await fleet.states()).toEqual(['current']);
   });
 
+  it.each([0, 1, 2])('is one of two that are invalid only together, from node %i and the next', async (at) => {
+    const fleet = await Fleet.start({ nodes: 3 });
+    await fleet.set(5);
+    const range = z.object({ min: z.int().default(1), max: z.int() }).refine(({ min, max }) => min <= max);
+    await fleet.add({ validate: range });
+    const endpoints = [fleet.cluster.connectOptions.endpoints ?? []].flat();
+    const through = async (index: number) =>
+      (await fleet.finish(fleet.cluster.connect({ endpoints: endpoints.slice(index % 3).slice(0, 1) }))).config('app');
+    const [one, other] = [await through(at), await through(at + 1)];
+    const outcomes = async (max: number, min: number): Promise<readonly string[]> => {
+      const both = Promise.allSettled([one.set('limits/max', max), other.set('limits/min', min)]);
+      return (await fleet.finish(both)).map(({ status }) => status).sort();
+    };
+    expect(await outcomes(6, 2)).toEqual(['fulfilled', 'fulfilled']);
+    expect(await outcomes(3, 4)).toEqual(['fulfilled', 'rejected']);
+    await fleet.pass();
+    expect(await fleet.states()).toEqual(['current']);
+  });
+
   it('is put to a few instances of each kind, and to the oldest and the newest', async () => {
     const fleet = await Fleet.start();
     const instances = [];
@@ -98,6 +117,10 @@ describe('a write without effect', () => {
     ['limits/mxa', 3],
     ['limits/Max', 3],
     ['limts/max', 3],
+    ['limits.max', 3],
+    ['limits.checkout', true],
+    ['/limits/max', 3],
+    ['limits//max', 3],
     ['limits', { checkuot: true }],
   ])('is refused for the slip %s', async (key, value) => {
     const fleet = await Fleet.start();
@@ -112,7 +135,7 @@ describe('a write without effect', () => {
     await fleet.finish(fleet.config.import('limits: {checkout: true, checkouts: 2}', { format: 'yaml' }));
   });
 
-  it('is refused if keys below hide one of several settings', async () => {
+  it('is refused if keys below or a later layer hide one of several settings', async () => {
     const fleet = await Fleet.start();
     await fleet.add({ layers: ['app', 'team'] });
     await fleet.set(7, 'limits/min', 'team');
@@ -124,7 +147,48 @@ describe('a write without effect', () => {
         ]),
       );
     await expect(apply('limits', { max: 4 })).rejects.toMatchObject(refused('SHADOWED'));
+    await expect(apply('limits/min', 2)).rejects.toMatchObject(refused('SHADOWED'));
+    await fleet.set(2, 'limits/min');
     await apply('limits/min', 2);
+  });
+
+  it.each([
+    ['no validator', {}],
+    ['defaults', { validate: z.object({ limits: z.object({ min: z.int().default(1) }) }) }],
+  ])('is refused for other separators, if a reader with %s has the whole namespace', async (name, options) => {
+    const fleet = await Fleet.start();
+    using _live = await fleet.finish(fleet.config.live<object>('', options));
+    await fleet.pass();
+    const field = name === 'defaults' ? 'min' : 'max';
+    for (const key of [`limits.${field}`, `/limits/${field}`])
+      await expect(write(fleet, key, 3)).rejects.toThrow(`did you mean limits/${field}?`);
+    await write(fleet, 'limits.other', 3);
+  });
+
+  it.each([
+    ['limits/hosts', ['a', 'b'], 'limits/hosts/0'],
+    ['limits/hosts', [{ port: 1 }], 'limits/hosts/0/port'],
+    ['limits', { hosts: ['a'] }, 'limits/hosts/0'],
+    ['limits/open', true, 'limits/open/enabled'],
+  ])('is refused if it turns %s = %j into an object', async (key, value, below) => {
+    const fleet = await Fleet.start();
+    await fleet.set(value, key);
+    await fleet.add();
+    await expect(write(fleet, below, false)).rejects.toThrow('into an object');
+    await fleet.finish(
+      fleet.config.apply([
+        { key, delete: true },
+        { key: below, value: false },
+      ]),
+    );
+  });
+
+  it('may roll back a namespace to before a hidden change', async () => {
+    const fleet = await Fleet.start();
+    await fleet.add({ layers: ['app', 'team'] });
+    const toRevision = await fleet.set(7, 'limits/max', 'team');
+    await fleet.set(2);
+    expect((await fleet.finish(fleet.config.rollbackAll({ toRevision }))).changes).toHaveLength(1);
   });
 
   it('is refused if keys below or later layers hide it from every reader', async () => {
@@ -159,6 +223,16 @@ it.each([
   ['on: true', 'on: false,', 'yaml'],
   ['on: true', 'on: flase', 'yaml'],
   ['on: true', 'on: disabled', 'yaml'],
+  ['on: true', 'on: ture', 'yaml'],
+  ['on: true', 'ON=Tru', 'env'],
+  ['on: true', 'on="false"', 'properties'],
+  ['on: true', 'on=false # for now', 'properties'],
+  ['a: 1', 'dir=C:\\temp', 'properties'],
+  ['a: 1', 'pattern=\\d+', 'properties'],
+  ['a: 1', 'dir: "C:\\temp"', 'yaml'],
+  ['a: 1', '{"dir": "C:\\temp"}', 'json'],
+  ['a: 1', 'dir = "C:\\temp"', 'toml'],
+  ['a: 1', 'DIR="C:\\new"', 'env'],
   ['v: 1.9.2', 'v: 1.10', 'yaml'],
   ['v: "1.9"', '{"v": 1.10}', 'json'],
   ['a: 1', 'commit: 1234e56', 'yaml'],
@@ -170,6 +244,25 @@ it.each([
   await fleet.finish(config.import(`${before}\nratio: 0.50\ntimeout: 1.0\nsize: 1e6`, { format: 'yaml' }));
   await expect(fleet.finish(config.import(text, { format }))).rejects.toMatchObject(REFUSED);
   expect((await fleet.finish(config.import(text, { format, force: true }))).changes).toHaveLength(1);
+});
+
+it('refuses altered text in a field, and takes another word for a boolean', async () => {
+  const fleet = await Fleet.start();
+  await fleet.set({ tls: { on: true }, v: '1.9.2' }, 'db');
+  for (const value of [{ tls: { on: 'False' } }, { v: 1.1 }])
+    await expect(write(fleet, 'db', value)).rejects.toMatchObject(refused('FILE'));
+  await write(fleet, 'db', { tls: { on: 'require' }, v: '1.10' });
+});
+
+it('does not roll back a neighbour whose name starts with that of the section', async () => {
+  const fleet = await Fleet.start();
+  const toRevision = await fleet.set(1, 'limits2');
+  const rollBack = (prefix: string) => fleet.finish(fleet.config.rollbackAll({ toRevision, prefix }));
+  await fleet.set(2);
+  expect((await rollBack('limits')).changes).toHaveLength(1);
+  for (const key of ['limits/max', 'limits2']) await fleet.set(3, key);
+  await expect(rollBack('limits')).rejects.toThrow('would also change limits2');
+  expect((await rollBack('lim')).changes).toHaveLength(2);
 });
 
 it.each([1, 2, 3, 4])('keeps both laws in the generated history %i', async (seed) => {

@@ -83,3 +83,61 @@ it('a read of a secret fails, and a list or a watch gives a value that cannot be
     await expect(config.set('copy', entry?.value)).rejects.toThrow(/JSON|secret/);
   }
 });
+
+it.each<[string, LiveOptions<object>]>([
+  ['no validator', {}],
+  ['a schema that keeps unknown fields', { validate: z.object({ db: z.looseObject({ host: z.string() }) }) }],
+  ['a schema that freezes', { validate: z.object({ db: z.looseObject({}).readonly() }).readonly() }],
+])('a copy of a value with %s has no default in place of a secret', async (_name, options) => {
+  const config = await namespaceWith({ secret: true });
+  await config.set('db/key', 'other', { secret: true });
+  using live = await config.live('', options);
+  const defaults = { host: 'localhost', password: 'changeme', key: 'changeme' };
+  for (const db of [Object(live.value).db, (await latchkey.layers(['base', config.namespace]).get('db'))?.value]) {
+    for (const copy of [
+      { ...defaults, ...db },
+      Object.assign({}, defaults, db),
+      { ...defaults, ...Object.fromEntries(Object.keys(db).map((name) => [name, db[name]])) },
+    ]) {
+      expect([copy.host, JSON.stringify(copy)]).toEqual(['a', '{"host":"a"}']);
+      for (const name of ['password', 'key']) expect(() => `${copy[name]}`).toThrow(`db/${name} is a secret`);
+    }
+    expect(() => db.password).toThrow(REFUSAL);
+  }
+});
+
+it('a copy lacks a secret that the validator would drop anyway', async () => {
+  const config = await namespaceWith({ secret: true });
+  using live = await config.live('db', { validate: z.object({ host: z.string() }) });
+  expect({ ...live.value }).toEqual({ host: 'a' });
+});
+
+it.each<[string, unknown]>([
+  ['db/password', null],
+  ['db/password', ''],
+  ['db/password', 'changeme'],
+  ['db/password/x', 1],
+  ['db', 'off'],
+  ['db', { host: 'b' }],
+  ['db/tls/key', null],
+  ['db/tls/key/x', 1],
+])('%s = %j in a later layer hides a secret only on request', async (key, value) => {
+  const base = await namespaceWith({ secret: true });
+  await base.set('db/tls', { key: 'k' }, { secret: true });
+  const later = latchkey.config(`${base.namespace}-later`);
+  using live = await latchkey.layers([base.namespace, later.namespace]).live('', { reveal: true });
+  await expect.poll(async () => (await later.status()).instances, { timeout: 60_000 }).toHaveLength(1);
+  await later.set('db', null);
+  await later.set('db/tls/port', 1);
+  await expect(later.set(key, value, { force: true })).rejects.toThrow('would hide a secret');
+  expect(live.value).toMatchObject({ db: { password: 'correct-horse', tls: { key: 'k' } } });
+  await later.set(key, value, { secret: false, force: true });
+  await later.set(key, 'other', { force: true });
+});
+
+it('a key below a text field of a secret object is refused', async () => {
+  const config = await namespaceWith({ secret: true });
+  await config.set('tls', { client: { key: 'k' } }, { secret: true });
+  await expect(config.set('tls/client/key/x', 1)).rejects.toThrow('would hide the secret');
+  await config.set('tls/client/port', 1);
+});

@@ -226,7 +226,7 @@ it.each(['', '${DB_PASSWORD}'])(
       () => layer.set('db/password', password, { force: true }),
       () => layer.set('db', { host: 'b', password }),
     ])
-      await expect(write()).rejects.toThrow('would hide the secret db/password');
+      await expect(write()).rejects.toThrow('would hide a secret');
     expect([live.value, await valuesOf(layer)]).toEqual([{ password: 'old' }, {}]);
     await unread.set('db/password', password);
     await layer.set('db/user', password);
@@ -234,24 +234,3 @@ it.each(['', '${DB_PASSWORD}'])(
     expect(await valuesOf(layer)).toEqual({ 'db/password': password, 'db/user': password });
   },
 );
-
-it('a strict import notes that a schema keeps a map whole', async () => {
-  const config = await namespaceWith({}, {});
-  const { namespace } = config;
-  await config.setSchema('db', { type: 'object' });
-  const options = { format: 'json', strict: true, dryRun: true } as const;
-  const noted = { warnings: [], notes: [{ code: 'STORED_WHOLE', keys: ['db'] }] };
-  const content = JSON.stringify({ db: { host: 'whole' } });
-  expect(await config.import(content, options)).toMatchObject(noted);
-  const { body } = await callNode(cluster.url('n1'), 'POST', `/v1/config/${namespace}/-/import`, {
-    ...options,
-    content,
-  });
-  expect(body).toMatchObject(noted);
-  const [args, line] = [
-    [namespace, '-', '--format', 'json', '--strict'],
-    expect.stringContaining('note: db: stored as one value'),
-  ];
-  expect(await cli(['plan', ...args], FILE)).toMatchObject({ code: 0, stdout: line });
-  expect(await cli(['import', ...args], FILE)).toMatchObject({ code: 0, stderr: line });
-});

@@ -63,15 +63,6 @@ describe('an adopted form', () => {
     await config.setSchema('rate', null);
     expect(await keysAfterSync()).toEqual(['rate/burst', 'rate/normal']);
   });
-
-  it('ends with a warning when its key leaves the file', async () => {
-    await using stage = newStage();
-    await stage.config('orders').set('max-size', 1);
-    await exitsWith(0, stage.sync({ 'orders.env': 'MAX_SIZE=1\nA=1\nB=1' }));
-    expect(await exitsWith(0, stage.plan({ 'orders.env': 'A=1' }))).toContain(
-      'warning: orders.env: max-size: its adopted',
-    );
-  });
 });
 
 describe('as in release 0.5.0', () => {
@@ -94,7 +85,7 @@ describe('as in release 0.5.0', () => {
       const { revision } = await config.set('list', [{ b: 1, a: 1 }]);
       if (isSynced) await exitsWith(0, stage.plan(listOf('a: 2, b: 1')));
       for (let round = 0; round < 2; round += 1) {
-        expect(await exitsWith(0, stage.plan(files, DRIFT))).toContain('keeps the order');
+        await exitsWith(0, stage.plan(files, DRIFT));
         await exitsWith(0, stage.sync(files));
       }
       expect(await config.get('list')).toMatchObject({ revision });
@@ -148,7 +139,7 @@ describe('as in release 0.5.0', () => {
     await exitsWith(0, stage.sync({ 'orders.json': '{"DEBUG": false, "db": {"port": 1}, "host": "a"}' }));
     const orders = await stage.serve('orders', LAYERS);
     const text = await exitsWith(0, stage.sync({ 'orders.env': 'DEBUG=false\nDB_PORT=1\nhost=a' }));
-    expect(text).toMatch(/no changes.*keeps the name, type/s);
+    expect(text).toContain('no changes');
     await exitsWith(0, stage.sync({ 'orders.env': 'DEBUG=false\nDB_PORT=2\nHOST=a' }));
     expect(orders.value).toEqual({ DEBUG: false, db: { port: 2 }, HOST: 'a' });
   });

@@ -121,7 +121,8 @@ it('tells two folders of one source how to part', async () => {
   await exitsWith(0, stage.plan(one, { source: 'shop', flags: ['--exit-code'] }));
 });
 
-it.each([{}, { source: 'shop' }])('says who still reads the namespace of a renamed file: %j', async (call) => {
+it('says who still reads the namespace of a renamed file', async () => {
+  const call = { source: 'shop' };
   await using stage = newStage();
   await exitsWith(0, stage.sync({ 'orders.yaml': 'max: 1' }, call));
   await stage.serve('shop', ['orders']);

@@ -54,19 +54,29 @@ it('takes no earlier commit for the one that is rolling out, from any namespace 
 });
 
 it.each([
-  ['db/password', 'real', true],
+  ['db/password', 'edited', true],
   ['db', { password: 'real' }, true],
-  ['db/password/next', 'real', true],
+  ['db/password/next', 'edited', true],
   ['db', { host: 'other' }, false],
 ])('names a newer edit of base/%s = %j if a restored key hides it: %s', async (key, value, isHidden) => {
   await using stage = newStage();
   for (const rest of ['db: { password: dev }', ''])
     await exitsWith(0, stage.sync({ 'base.yaml': 'a: 1', 'orders.yaml': `b: 1\n${rest}` }));
   await stage.serve('shop', LAYERS);
-  await stage.config('base').set(key, value, { secret: value === 'real' });
+  await stage.config('base').set(key, value);
   expect(await exitsWith(0, stage.command('undo orders --dry-run', ['orders']))).not.toContain('base/');
   for (const line of ['undo orders --dry-run', 'undo orders --all'])
     expect((await run(stage, line)).includes(`hides the newer edit of base/${key}`)).toBe(isHidden);
+});
+
+it('restores no key that would hide a secret', async () => {
+  await using stage = newStage();
+  for (const rest of ['db: { password: dev }', ''])
+    await exitsWith(0, stage.sync({ 'base.yaml': 'a: 1', 'orders.yaml': `b: 1\n${rest}` }));
+  await stage.serve('shop', LAYERS);
+  await stage.config('base').set('db/password', 'real', { secret: true });
+  for (const line of ['undo orders --dry-run', 'undo orders --all'])
+    expect(await run(stage, line, 2)).toContain('would hide a secret');
 });
 
 it('leaves a secret that it does not name', async () => {

@@ -116,11 +116,11 @@ it.each([
   expect([text.includes(advice), /--(documents|format|string)|import /.test(text)], text).toEqual([true, false]);
 });
 
-it('holds hand edits to the schema of their file, and says that it cannot stop them', async () => {
+it('holds hand edits to the schema of their file', async () => {
   const team = await teamOf('schema');
   const schema = { type: 'object', properties: { max: { maximum: 9 }, spare: { type: 'string' } } };
   team.commit({ 'app.yaml': 'max: 1', 'app.schema.json': JSON.stringify(schema) });
-  expect((await team.sync()).text).toContain('does not stop a hand edit');
+  await team.sync();
   await team.config.set('max', 50);
   expect(await team.sync()).toMatchObject({
     code: 0,

@@ -3,6 +3,8 @@ import { visit } from 'jsonc-parser';
 import { usageError } from '../cli-error.js';
 
 const MEANT_AS_JSON = /^\s*[[{"]/;
+/** An IPv6 address, or a word in brackets that text follows, as in `[INFO] up` and `{name} has joined`. */
+const BRACKETED_TEXT = /^\[[\da-f]*:[\da-f]*:[\w:.%]*\]$|^(\[[^[\]{}",]+\]|\{+[^[\]{}",:]+\}+)\s*[^\s,;\]}]/i;
 const AS_STRING = 'use --string to store it as text';
 
 /**
@@ -17,12 +19,12 @@ export function parseValue(text: string, asText: boolean, note: (line: string) =
     value = JSON.parse(text);
   } catch {
     // The text may hold a password.
-    if (MEANT_AS_JSON.test(text))
+    if (MEANT_AS_JSON.test(text) && !BRACKETED_TEXT.test(text))
       throw usageError(`the value is not valid JSON (${AS_STRING}); check its quotes and commas`);
     return text;
   }
   const fix = typeof value === 'number' ? AS_STRING : 'put it in double quotes, or use --string for the whole value';
-  const numbers = numberLiterals(text);
+  const numbers = numberLiterals(text).map(({ literal }) => literal);
   const inexact = numbers.find((literal) => !isExactNumber(literal));
   if (inexact !== undefined) throw usageError(`${inexact} cannot be stored exactly as a number; ${fix}`);
   const stored = (literal: string): string => String(Number(literal));
@@ -31,9 +33,11 @@ export function parseValue(text: string, asText: boolean, note: (line: string) =
   return value;
 }
 
+type NumberLiteral = { readonly literal: string; readonly path: readonly (string | number)[] };
+
 /** The numbers of valid JSON, as written. @throws CliError (usage) for a duplicate key, of which parsing keeps only the last */
-export function numberLiterals(json: string): readonly string[] {
-  const literals: string[] = [];
+export function numberLiterals(json: string): readonly NumberLiteral[] {
+  const literals: NumberLiteral[] = [];
   const keys: Set<string>[] = [];
   try {
     visit(json, {
@@ -43,8 +47,8 @@ export function numberLiterals(json: string): readonly string[] {
         if (keys.at(-1)?.has(key) === true) throw usageError(`duplicate key ${JSON.stringify(key)} in the value`);
         keys.at(-1)?.add(key);
       },
-      onLiteralValue: (value, offset, length) => {
-        if (typeof value === 'number') literals.push(json.slice(offset, offset + length));
+      onLiteralValue: (value, offset, length, ...[, , pathOf]) => {
+        if (typeof value === 'number') literals.push({ literal: json.slice(offset, offset + length), path: pathOf() });
       },
     });
   } catch (error) {

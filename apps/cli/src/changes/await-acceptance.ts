@@ -24,7 +24,12 @@ type Wait = {
 };
 
 /** `advice` says how to take a rejected change back, if not by `config undo`. */
-type Acceptance = { readonly timeoutMs: number | undefined; readonly allowStarting: boolean; readonly advice?: string };
+type Acceptance = {
+  readonly timeoutMs: number | undefined;
+  readonly allowStarting: boolean;
+  readonly allowSilent?: boolean;
+  readonly advice?: string;
+};
 
 /** `--wait`: prints a write, and then whether the instances use it. @throws CliError (notAccepted) */
 export async function awaitAcceptance(
@@ -88,7 +93,7 @@ const sessionCount = (instances: ConfigStatus['instances']): number =>
 export async function acceptedBy(
   config: ConfigClient,
   { result: { revision }, isUnchanged = false, namespaces }: Pick<Written, 'result' | 'isUnchanged' | 'namespaces'>,
-  { timeoutMs: givenMs, allowStarting, advice }: Acceptance,
+  { timeoutMs: givenMs, allowStarting, allowSilent = false, advice }: Acceptance,
   { json, output, interrupt }: Following,
 ): Promise<ConfigStatus['instances'] | null> {
   const timeoutMs = givenMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS;
@@ -96,7 +101,7 @@ export async function acceptedBy(
   const applyTimeoutMs = Math.max(timeoutMs, allowStarting || givenMs === undefined ? PROMOTION_APPLY_TIMEOUT_MS : 0);
   const wait = {
     timeoutMs,
-    applyTimeoutMs,
+    applyTimeoutMs: allowSilent ? timeoutMs : applyTimeoutMs,
     maxSilenceMs: givenMs ?? Infinity,
     allowStarting,
     signal: interrupt.signal,
@@ -122,6 +127,7 @@ export async function acceptedBy(
       const message = `revision ${revision} is stored, but the instances could not be asked: ${messageOf(error)}`;
       throw new CliError(EXIT_CODE.notAccepted, message, 'NOT_ACCEPTED', { revision });
     }
+    if (allowSilent && error.problem !== 'rejected') return [];
     const undo = isUnchanged
       ? ''
       : `; to revert it: latchkey config undo ${namespace} --revision ${revision}${namespaces ? ' --all' : ''}`;

@@ -1,4 +1,5 @@
 // The two commands on a folder, apart from their flags.
+import { MAX_WRITE_WAIT_MS } from '@latchkey/contracts';
 import { CliError } from '../cli-error.js';
 import type { PlanFormat } from '../changes/show-plan.js';
 import type { Following } from '../changes/follow-rollout.js';
@@ -44,8 +45,9 @@ export async function showFolderPlan(
 }
 
 /** @throws CliError, whose message says what was written */
-export async function syncFolder(job: SyncJob, following: Following, waiting: Omit<Waiting, 'note'>): Promise<void> {
+export async function syncFolder(given: SyncJob, following: Following, waiting: Omit<Waiting, 'note'>): Promise<void> {
   const { json, output, interrupt } = following;
+  const job: SyncJob = given.isPlain ? { ...given, waitMs: MAX_WRITE_WAIT_MS } : given;
   const [written, aborted] = [new Array<Written>(), new Array<Reverted>()];
   const note = (text: string): void => (json ? undefined : output.note(text));
   let plan: FolderPlan | undefined;

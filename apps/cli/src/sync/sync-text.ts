@@ -16,14 +16,13 @@ import { printable } from '../output/printable.js';
 import { shellWord } from '../output/shell-word.js';
 import { isRefusal, type FolderPlan } from './plan/folder-plan.js';
 import { mustWait, type ComparedFile } from './plan/sync-job.js';
-import { hasFailed } from './plan/verdicts.js';
 
 const MAX_NAMED_KEYS = 20;
 const MAX_PARTS = 10;
 /** A comment only counts its unchanged files if there are more. */
 const MAX_UNCHANGED_FILES = 20;
 /** The notes of a node that a plan shows as warnings. */
-const WARNING_NOTES = ['OTHER_SOURCE', 'BASE_ERASED', 'FORM_LOST', 'OLD_NAMESPACE'];
+const WARNING_NOTES = ['OTHER_SOURCE', 'BASE_ERASED'];
 
 export const folderText = (plan: FolderPlan): string =>
   [fileLines(plan), ...otherSections(plan)]
@@ -301,7 +300,7 @@ const overwriteFlag = (keys: readonly string[]): string =>
   ['--overwrite', ...keys.slice(0, MAX_NAMED_KEYS).map(shellWord)].join(' ');
 
 function refusalLines(plan: FolderPlan): readonly string[] {
-  const { files, instances, hidden, misspellings, emptied } = plan;
+  const { files, hidden, misspellings, emptied } = plan;
   const secrets = keysIn(files, ({ state, secret }) => state === 'conflict' && secret === true);
   const unknown = keysIn(files, (each) => each.state === 'conflict' && !each.secret && !each.isBaseKnown);
   const conflicts = keysIn(
@@ -328,7 +327,7 @@ function refusalLines(plan: FolderPlan): readonly string[] {
       return `${listed(keys)}: belongs to ${sourceText(owner)}. If this folder replaces that source, sync once with ${takeOverFlag(owner)}, which keeps hand edits. Otherwise take it out of the file, or replace the stored value with ${overwriteFlag(keys)}`;
     }),
     ...hidden.filter(isRefusal).map(hiddenText),
-    ...(instances.some(hasFailed) ? ['not every instance accepts the change'] : []),
+    ...(plan.isObjected ? ['not every instance accepts the change'] : []),
     ...(plan.failsMidway
       ? ['the instances accept the end state, but not a step towards it. Sync this commit without --rollout']
       : []),

@@ -38,15 +38,11 @@ export type ParsedConfigFile = {
   readonly settings: Settings;
   /** Stored keys to delete, because the file gives the object that they are fields of. */
   readonly replacedKeys: readonly string[];
-  /** New settings that are one value only because of a schema. Absent if there are none. */
-  readonly wholeKeys?: readonly string[];
   /** The settings that the file lists as secret. Absent if there are none. */
   readonly markedKeys?: readonly string[];
   readonly warnings: readonly string[];
   /** Those of the warnings that are about text which is not stored as typed. Absent if there are none. */
   readonly alterations?: readonly string[];
-  /** With `isUnchanged`: the warnings about how a value is spelt that stays as it is. They are not in `warnings`. */
-  readonly spellings?: readonly string[];
 };
 
 type NamespaceRules = {
@@ -132,21 +128,19 @@ export function readConfigFile(
     replacedKeys: replaced,
     ...(alterations.length > 0 && { alterations }),
     ...(markedKeys.length > 0 && { markedKeys }),
-    ...(isUnchanged === undefined
-      ? { warnings: file.warnings() }
-      : sortedWarnings(file, settings, { isUnchanged, areFlags })),
-    ...(whole.bySchema.length > 0 && { wholeKeys: whole.bySchema }),
+    warnings:
+      isUnchanged === undefined ? file.warnings() : warningsOfChanges(file, settings, { isUnchanged, areFlags }),
   };
 }
 
-function sortedWarnings(
+function warningsOfChanges(
   file: SourceFile,
   settings: Settings,
   {
     isUnchanged,
     areFlags,
   }: { readonly isUnchanged: NonNullable<NamespaceRules['isUnchanged']>; readonly areFlags: boolean },
-): Pick<ParsedConfigFile, 'warnings' | 'spellings'> {
+): readonly string[] {
   const isFileUnchanged = [...settings].every(([key, value]) => isUnchanged(key, [], value));
   const isSpelling = (given: readonly string[] | undefined): boolean => {
     if (given === undefined) return false;
@@ -156,7 +150,7 @@ function sortedWarnings(
     // A place such as flagd's `$evaluators` may be part of any setting.
     return end === 0 ? isFileUnchanged : isUnchanged(key, path.slice(end), settings.get(key));
   };
-  return { warnings: file.warnings((path) => !isSpelling(path)), spellings: file.warnings(isSpelling) };
+  return file.warnings((path) => !isSpelling(path));
 }
 
 function flagdSyntax(name: string, { text }: SourceFile): 'json' | 'yaml' {

@@ -21,12 +21,10 @@ export function warnOfTypeChange(
   file.warn(`${JSON.stringify(key)} changes ${change}`, position);
 }
 
-/** Warns of a path such as "C:\new" in double quotes, where JSON, YAML and TOML read escapes. */
+/** Reports a path such as "C:\new" in double quotes, where JSON, YAML and TOML read escapes. */
 export function warnOfEscapedPath(file: SourceFile, key: string, value: unknown): void {
   if (hasStrayEscape(value))
-    file.warn(`a backslash starts an escape in the value of ${JSON.stringify(key)}; double it to keep it`, undefined, [
-      key,
-    ]);
+    file.alters(`a backslash starts an escape in the value of ${JSON.stringify(key)}; double it to keep it`);
 }
 
 /**

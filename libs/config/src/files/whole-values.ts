@@ -26,8 +26,6 @@ const hasOnlyMaps = (map: Tree): boolean => Object.values(map).every((value) => 
 export class WholeValues {
   /** The keys of the maps that `depth` keeps whole. */
   readonly atDepth = new Set<string>();
-  /** The keys of the maps that would be folders without a schema. */
-  readonly bySchema: string[] = [];
   private readonly decided = new Map<string, boolean>();
   private storedFolders: ReadonlySet<string> | undefined;
 
@@ -47,8 +45,6 @@ export class WholeValues {
       this.atDepth.add(key);
     } else if (odd !== undefined && !isHeld && !this.isWholeBySchema(key, map))
       file.warn(`${name} is stored as one value, because ${JSON.stringify(odd)} cannot be part of a key`);
-    if (hasMembers(map) && !isHeld && odd === undefined && !this.atDepth.has(key) && this.isWholeBySchema(key, map))
-      this.bySchema.push(key);
     if (this.isWhole(key, map)) return true;
     const { schemas } = target;
     if (schemas.stanceAt(key) === 'wants' && this.isOpen(key, map) && !hasOnlyMaps(map) && !schemas.accepts(key, map))

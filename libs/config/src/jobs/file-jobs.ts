@@ -37,8 +37,8 @@ type ImportInput = {
   readonly fileSchema?: Uint8Array | undefined;
   /** Checks the file against `fileSchema` with these in it. */
   readonly edits?: KeptEdits | undefined;
-  /** Gives the warnings about unchanged values as `spellings`. */
-  readonly separatesSpellings?: boolean;
+  /** Leaves out the warnings about how an unchanged value is spelt. */
+  readonly ignoresUnchanged?: boolean;
 };
 
 export type ImportedSettings = PackedSettings & {
@@ -46,8 +46,6 @@ export type ImportedSettings = PackedSettings & {
   readonly isSame: Uint8Array;
   /** Stored keys to delete, because the file gives the object that they are fields of. */
   readonly replacedKeys: readonly string[];
-  /** New settings that are one value only because of a schema. */
-  readonly wholeKeys: readonly string[];
   /** New keys that spell a field of a secret in another way. */
   readonly secretFieldKeys: readonly string[];
   /** The settings that the file lists as secret. */
@@ -58,7 +56,6 @@ export type ImportedSettings = PackedSettings & {
   readonly editProblem?: string;
   readonly settingCount: number;
   readonly warnings: readonly string[];
-  readonly spellings: readonly string[];
   readonly alterations?: readonly string[];
 };
 
@@ -67,7 +64,7 @@ export type ImportedSettings = PackedSettings & {
  * @throws ConfigFileError
  */
 export function importSettings(
-  { file, current, schemas = [], secretKeys = [], fileSchema, edits, separatesSpellings }: ImportInput,
+  { file, current, schemas = [], secretKeys = [], fileSchema, edits, ignoresUnchanged }: ImportInput,
   cache: ValidatorCache = new ValidatorCache(),
 ): ImportedSettings | { readonly tooLarge: string } {
   const indexes = new Map(current.keys.map((key, index) => [key, index]));
@@ -75,15 +72,13 @@ export function importSettings(
   const {
     settings: given,
     replacedKeys,
-    wholeKeys = [],
     markedKeys = [],
     warnings: fileWarnings,
-    spellings = [],
     alterations,
   } = readConfigFile(file, new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])), {
     schemas: namespaceSchemas(schemas, cache),
     secretKeys,
-    isUnchanged: separatesSpellings === true ? unchangedIn(current, indexes, secretKeys) : undefined,
+    isUnchanged: ignoresUnchanged === true ? unchangedIn(current, indexes, secretKeys) : undefined,
   });
   // `$schema` points an editor to the file's schema.
   const settings = fileSchema === undefined ? given : new Map([...given].filter(([key]) => key !== '$schema'));
@@ -114,13 +109,11 @@ export function importSettings(
     values: packValues(imported.map(({ bytes }) => bytes)),
     isSame: Uint8Array.from(imported, ({ isSame }) => Number(isSame)),
     replacedKeys,
-    wholeKeys,
     secretFieldKeys: secretFieldKeys(compared, secretKeys),
     markedKeys,
     ...(file.syncedKeys && { shapedKeys: shapedKeys(compared, namespaceSchemas(schemas, cache)) }),
     ...(problem && { editProblem: problem }),
     settingCount: settings.size,
-    spellings,
     ...(alterations && { alterations }),
     warnings,
   };

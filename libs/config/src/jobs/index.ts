@@ -17,12 +17,14 @@ export { ValidatorCache } from './validator-cache.js';
 export { isSameJson, settingJson } from './setting-json.js';
 export {
   FLAG_FIELDS,
+  editDistance,
   hiddenSettings,
   isFolder,
   isOverwritten,
   isSlipOf,
   keysAbove,
   MergedLayers,
+  respelledKey,
   SecretNames,
   withChanges,
   type Guarded,

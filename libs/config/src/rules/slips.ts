@@ -5,6 +5,13 @@ const MIN_LETTERS = 3;
 const bare = (name: string): string => name.toLowerCase().replaceAll(/[\s/._-]/g, '');
 const withoutDigits = (name: string): string => name.replaceAll(/\d/g, '');
 
+/** `limits/max` for `limits.max` or `/limits/max`. */
+export const respelledKey = (key: string): string =>
+  key
+    .split(/[/.:\\]/)
+    .filter(Boolean)
+    .join('/');
+
 /** Whether a path looks like a mistyped way to write another one, or something above or below it. */
 export function isSlipOf(typed: string, meant: string): boolean {
   const names = meant.split('/');

@@ -6,6 +6,7 @@ import {
   MAX_SYNC_FILES,
   MAX_SYNC_FOLDER_BYTES,
   MAX_SOURCE_BYTES,
+  MAX_WRITE_WAIT_MS,
 } from '../limits.js';
 import type { InstanceVerdict, ReviewOptions } from '../plan.js';
 import type { RolloutPlan } from '../rollout.js';
@@ -156,7 +157,11 @@ export type JointAnswers = { readonly instances: readonly InstanceVerdict[]; rea
 /** Digests of what a plan has found, and of the settings and live objects that the instances' answers rest on. */
 type PlanBasis = { readonly changes: string; readonly scene: string };
 
-type FolderRequest = Omit<SyncContext, 'dryRun'> & { readonly files: readonly SyncFile[] };
+type FolderRequest = Omit<SyncContext, 'dryRun'> & {
+  readonly files: readonly SyncFile[];
+  /** For a plain sync, in place of `timeoutMs`. The instances are asked once for the plan, and by the check of every write. */
+  readonly waitMs?: number;
+};
 
 type FolderPlanResult = {
   /** `isRecorded`: the file changes no claim apart from those of its changes. */
@@ -232,6 +237,10 @@ const checkFiles: FieldCheck = (list, field, _request, limits) => {
 const FOLDER = {
   ...CONTEXT,
   files: checkFiles,
+  waitMs: optional((value, field) => {
+    checkCount(value, field);
+    if (Number(value) > MAX_WRITE_WAIT_MS) refuse(field, `must be at most ${MAX_WRITE_WAIT_MS}`);
+  }),
   timeoutMs: optional((timeoutMs, field, _request, limits) =>
     REVIEW.timeoutMs(timeoutMs, field, { check: true, dryRun: true }, limits),
   ),

@@ -1,4 +1,5 @@
 import { inProcessJobs, ValidatorCache, type ConfigJobs } from '@latchkey/config/jobs';
+import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import { schedulerOf } from '@latchkey/scheduler';
 import type { AccessControl } from '../auth/access-control.js';
@@ -18,6 +19,7 @@ import { SchemaChecker } from '../config/commit/schema-checker.js';
 import { SessionOrder } from '../config/commit/session-order.js';
 import { ValidatingProposer } from '../config/commit/validating-proposer.js';
 import { auditForce } from '../config/write-check/audit-force.js';
+import { ConcurrentWrites } from '../config/write-check/concurrent-writes.js';
 import { WriteCheck } from '../config/write-check/write-check.js';
 
 type ConfigCore = {
@@ -40,17 +42,19 @@ export function attachConfig(
   const { node, clock, options: limits } = core;
   const { reader } = node.state;
   const readBarrier = (): Promise<unknown> => node.serving.readBarrier();
+  const connectedPeers = (): readonly NodeId[] => node.replica.status().connectedPeers;
   const sealer = new SecretSealer(
     new AesGcmCipher(limits.encryptionKeys ?? new Map(), random),
     limits.nodeId,
     limits.standbys,
-    new ActiveKeyCheck({ reader, peers: node.peers, connectedPeers: () => node.replica.status().connectedPeers }),
+    new ActiveKeyCheck({ reader, peers: node.peers, connectedPeers }),
   );
   const checker = new SchemaChecker({ reader, sealer, jobs, scheduler: schedulerOf(clock) });
   const secrets = new SecretWrites(sealer, reader, readBarrier, schedulerOf(clock));
   const order = new SessionOrder(clock);
   const writeCheck = new WriteCheck({
     ...asking,
+    concurrent: new ConcurrentWrites({ nodeId: limits.nodeId, clock, peers: node.peers, connectedPeers }),
     reader,
     clock,
     readBarrier,

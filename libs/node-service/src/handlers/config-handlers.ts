@@ -10,7 +10,14 @@ import type {
 } from '@latchkey/contracts';
 import { onlyRevision, warned } from '@latchkey/contracts';
 import { oneStep, schedulerOf } from '@latchkey/scheduler';
-import { ADMIN_ONLY, prefixRange, queueNeed, type Need, type Outcome } from '@latchkey/state-machine';
+import {
+  ADMIN_ONLY,
+  prefixRange,
+  queueNeed,
+  type ChangeCommand,
+  type Need,
+  type Outcome,
+} from '@latchkey/state-machine';
 import { throwIfDenied } from '../auth/denials.js';
 import { withoutRetry } from '../auth/principal.js';
 import type { Handlers, RunHandler } from './handler.js';
@@ -20,13 +27,14 @@ import { concealed, restorable } from '../config/secrets/past-secrets.js';
 import { revealSecrets } from '../config/secrets/reveal.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
-import { changeCommandOf, settingKey } from '../config/settings/config-command.js';
+import { asUndoOf, changeCommandOf, settingKey } from '../config/settings/config-command.js';
 import type { ConfigParts } from '../config/commit/config-parts.js';
 import { exportFile, importFile } from '../config/edits/import-export.js';
 import { applyWrites } from '../config/planner/apply-writes.js';
 import { applyPlan } from '../config/planner/planned-change.js';
 import { purge } from './purge.js';
 import { rollBackKey } from '../config/undo/roll-back-key.js';
+import { refuseNeighbours } from '../config/undo/rollback-scope.js';
 import { withinNamespace } from '../config/settings/schema-findings.js';
 import { setSchema } from '../config/edits/set-schema.js';
 import {
@@ -212,10 +220,12 @@ async function rollBackAll(
     const restored = await schedulerOf(parts.clock).run(restorable(parts, request, current, target));
     spared = restored.notes;
     const changes = differences(current, restored.target);
+    refuseNeighbours(request, [...current.keys(), ...target.keys()], changes);
     await schedulerOf(parts.clock).run(refuseHalfRollback(parts.reader, request, changes, call.guard.may));
     return restored.target;
   };
-  const result = await applyPlan(parts, { request, call, isExact: true, targetOf, names });
+  const toProposal = async (command: ChangeCommand): Promise<ChangeCommand> => asUndoOf(command, request.toRevision);
+  const result = await applyPlan(parts, { request, call, isExact: true, targetOf, names, toProposal });
   return { ...result, ...warned([], [...(result.notes ?? []), ...spared]) };
 }
 

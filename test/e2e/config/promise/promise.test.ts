@@ -16,7 +16,6 @@ const SEEDS = Array.from(
 const EVENTS = [
   [...KINDS, ...MODES, ...STRATEGIES, 'export', 'schema', 'newCode', 'readerRevoked'],
   ['SHADOWED', 'ROLLOUT_RUNNING', 'UNUSED', 'DEFAULTED', 'NO_EFFECT', 'FILE'],
-  ['STORED_WHOLE'],
   ['STRICT_REFUSED', 'SCHEMA_VIOLATION', 'NO_INSTANCES', 'CONFLICT'],
   ['rejected', 'applyFailed', 'overwritten', 'warning', 'authorRevoked'],
   [

@@ -114,7 +114,16 @@ export class SyncModel {
     };
     const overwrite = new Map(overwrites ? NAMESPACES.map((namespace) => [namespace, true] as const) : []);
     const rollout = bakes ? { stages: [1], bakeMs: BAKE_MS } : { stages: [] };
-    return { latchkey, files: NAMESPACES.map(fileOf), ignored: [], overwrite, allowEmpty: false, context: {}, rollout };
+    return {
+      latchkey,
+      files: NAMESPACES.map(fileOf),
+      ignored: [],
+      overwrite,
+      allowEmpty: false,
+      context: {},
+      rollout,
+      isPlain: false,
+    };
   }
 
   private async startJob(files: Settings, options = {}): Promise<Job> {

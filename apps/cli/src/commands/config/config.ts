@@ -28,7 +28,7 @@ import { addExecCommand } from './exec.js';
 import { layersOption, viewOf, type LayersFlag } from './layers-flag.js';
 import { addNamespacesCommand } from './namespaces.js';
 import { warningText } from '../../changes/plan-text.js';
-import { revealOption, secretValue } from './secret-flags.js';
+import { readSecret, revealOption, secretValue } from './secret-flags.js';
 import { addConfigStatusCommand } from './status.js';
 import { refuseAlteredNumber } from './typed-value.js';
 
@@ -103,21 +103,20 @@ function addSet(parent: Command, output: Output): void {
     .option('--string', 'store the value as text even if it is valid JSON', false)
     .addOption(ifRevisionOption());
   withChangeFlags(set).action(
-    async (path: string, text: string | undefined, { string, ...given }: SetFlags, command: Command) => {
+    async (path: string, argument: string | undefined, { string, ...given }: SetFlags, command: Command) => {
       const options = globalOptions(command);
       const { namespace, key } = parseConfigKey(path);
       const { delivery, flags } = splitDelivery(given);
-      const value =
-        flags.secret === true
-          ? await secretValue(text, string)
-          : parseValue(
-              text ?? command.error("error: missing required argument 'value'", { code: 'commander.missingArgument' }),
-              string,
-              output.note,
-            );
+      const isSecret = flags.secret === true;
+      const text =
+        isSecret && (argument ?? '-') === '-'
+          ? await readSecret()
+          : (argument ??
+            command.error("error: missing required argument 'value'", { code: 'commander.missingArgument' }));
+      const value = isSecret ? secretValue(text, string) : parseValue(text, string, output.note);
       await deliver(options, output, { namespace, delivery }, async (config, planned) => {
         const { secret, replace = false, ifRevision, ...context } = flags;
-        if (secret !== true && flags.force !== true) await refuseAlteredNumber(config, key, text ?? '', value);
+        if (flags.force !== true) await refuseAlteredNumber(config, key, { text, value, isSecret });
         // The node says whether the value, or a field of it, belongs to a secret or is named like one.
         const describe =
           ({ notes = [] }: Warned) =>

@@ -12,8 +12,7 @@ export const revealOption = (): Option => new Option('--reveal', 'decrypt secret
  * passwords, and a message would quote them.
  * @throws CliError (usage)
  */
-export async function secretValue(argument: string | undefined, asText: boolean): Promise<unknown> {
-  const text = argument === undefined || argument === '-' ? await readSecret() : argument;
+export function secretValue(text: string, asText: boolean): unknown {
   try {
     return /^\s*[{[]|^".*"$/s.test(text) ? parseValue(text, asText, () => undefined) : text;
   } catch (error) {
@@ -22,7 +21,7 @@ export async function secretValue(argument: string | undefined, asText: boolean)
   }
 }
 
-async function readSecret(): Promise<string> {
+export async function readSecret(): Promise<string> {
   const text = process.stdin.isTTY ? await prompt() : decode(await readInput('-'));
   if (text === '') throw usageError('standard input is empty; the secret was not set');
   return text;

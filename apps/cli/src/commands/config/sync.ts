@@ -15,7 +15,6 @@ import { globalOptions, type GlobalOptions } from '../../client/global-options.j
 import { FORCE_HELP, withHistoryFlags } from '../../arguments/change-flags.js';
 import {
   INSTANCES_HEADING,
-  instanceTimeoutOption,
   parseStages,
   splitDelivery,
   withStageFlags,
@@ -54,12 +53,12 @@ export function addSync(parent: Command, output: Output): void {
   const sync = withFolderFlags(parent.command('sync'))
     .summary('Writes what the files of a folder have changed, and keeps changes made by hand.')
     .description(
-      'Writes what the files of a folder have changed since the last sync, if the running instances accept it, and waits until they use it. A value that was set by hand stays.',
+      'Writes what the files of a folder have changed since the last sync, unless a running instance rejects it, and waits until they use it. A value that was set by hand stays.',
     )
     .argument('<folder>', 'one file for each namespace, such as orders.yaml')
     .optionsGroup(INSTANCES_HEADING)
     .addOption(new Option('--rollout <stages>', 'try it on more and more instances: 1,25%,100%').argParser(parseStages))
-    .addOption(instanceTimeoutOption())
+    .option('--instance-timeout <duration>', 'fail unless every instance answers within this time')
     .option('--force', FORCE_HELP);
   withHistoryFlags(withStageFlags(sync)).action(async (path: string, flags: FolderFlags, command: Command) => {
     const options = globalOptions(command);
@@ -128,7 +127,8 @@ function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey
     ...(author !== undefined && { author }),
     ...(comment !== undefined && { comment: shortened(comment) }),
   };
-  return (latchkey) => ({ ...folder, latchkey, overwrite: byNamespace, allowEmpty, context, rollout });
+  const isPlain = given.rollout === undefined && given.instanceTimeout === undefined;
+  return (latchkey) => ({ ...folder, latchkey, overwrite: byNamespace, allowEmpty, context, rollout, isPlain });
 }
 
 /** A variable that is not set must not stand for the unnamed source. */

@@ -9,16 +9,18 @@ import { numberLiterals } from '../../arguments/json-value.js';
 export async function refuseAlteredNumber(
   config: ConfigClient,
   key: string,
-  text: string,
-  value: unknown,
+  { text, value, isSecret }: { readonly text: string; readonly value: unknown; readonly isSecret: boolean },
 ): Promise<void> {
   const literals = typeof value === 'string' ? [] : numberLiterals(text);
-  for (const literal of literals.filter((each) => String(Number(each)) !== each)) {
-    const held = typeof value === 'number' ? await heldAt(config, key) : undefined;
-    const problem = alteredText(literal, Number(literal), held);
+  const respelled = literals.filter(({ literal }) => String(Number(literal)) !== literal);
+  const held = respelled.length === 0 || isSecret ? undefined : await heldAt(config, key);
+  for (const { literal, path } of respelled) {
+    // A secret must come back as it was typed.
+    const old = isSecret ? '' : path.reduce((each, name) => Object(each)[name], held);
+    const problem = alteredText(literal, Number(literal), old);
     if (problem === null) continue;
-    const fix = typeof value === 'number' ? 'use --string' : 'put it in double quotes';
-    const message = `nothing was written: ${literal} ${problem}. To store it as text, ${fix}; as a number, use --force`;
+    const fix = typeof value === 'number' || isSecret ? 'use --string' : 'put it in double quotes';
+    const message = `nothing was written: ${isSecret ? 'a part of the secret' : literal} ${problem}. To store it as text, ${fix}; as a number, use --force`;
     throw new CliError(EXIT_CODE.aborted, message, 'STRICT_REFUSED', { canForce: true });
   }
 }

@@ -12,6 +12,9 @@ import type { Comparison } from '../plan/compare-folder.js';
 import { hasConflict, type FolderPlan } from '../plan/folder-plan.js';
 import { callSync, requestOf, type ComparedFile, type SyncJob } from '../plan/sync-job.js';
 
+/** The plan may have waited 1.5 s for a silent instance, and a plain write takes at most 2 s. */
+const MOMENT_MS = 200;
+
 export type Run = { readonly job: SyncJob; readonly following: Following };
 export type Written = { readonly namespace: string; readonly revision: number; readonly keys: readonly string[] };
 
@@ -21,7 +24,7 @@ export type Written = { readonly namespace: string; readonly revision: number; r
  */
 export async function runSync(
   run: Run,
-  { files }: FolderPlan,
+  { files, instances }: FolderPlan,
   whole: NonNullable<Comparison['whole']>,
   written: Written[],
 ): Promise<boolean> {
@@ -29,20 +32,22 @@ export async function runSync(
   for (const each of files) if (!whole.files.includes(each.file)) await adopt(job, each);
   if (following.interrupt.signal.aborted) return false;
   const isDue = files.some(({ changes, isRecorded }) => changes.length > 0 || isRecorded === false);
-  const { revision = 0, objections = [] } = isDue
-    ? await commitFiles(job.latchkey, { ...requestOf(job, whole.files), basis: whole.basis })
-    : {};
+  const isHurried = job.isPlain && instances.some(({ verdict }) => verdict === 'silent');
+  const request = { ...requestOf(job, whole.files), ...(isHurried && { waitMs: MOMENT_MS }), basis: whole.basis };
+  const { revision = 0, objections = [] } = isDue ? await commitFiles(job.latchkey, request) : {};
   if (objections[0] !== undefined) throw objected(objections[0]);
   const changed = revision === 0 ? [] : files.filter(({ changes }) => changes.length > 0);
   for (const { file, changes } of changed)
     written.push({ namespace: file.namespace, revision, keys: changes.map(({ key }) => key) });
   for (const { namespace } of written) {
-    const count = await appliedCount(run, namespace, revision);
+    const count = await appliedCount(run, namespace, revision, isHurried);
     if (count === null) return false;
     const outcome =
-      count === 0
-        ? 'no running instance reads this with live(); stored unchecked'
-        : `${acceptedText(count, [])}, and stored`;
+      isHurried || job.context.force === true
+        ? 'stored'
+        : count === 0
+          ? 'no running instance reads this with live(); stored unchecked'
+          : `${acceptedText(count, [])}, and stored`;
     if (!following.json) following.output.note(printable(`${namespace}: ${outcome} as revision ${revision}`));
   }
   return areUnchangedApplied(run, files);
@@ -52,7 +57,7 @@ export async function runSync(
 export async function areUnchangedApplied(run: Run, files: readonly ComparedFile[]): Promise<boolean> {
   for (const { file, changes, syncRevision } of files) {
     if (changes.length > 0 || syncRevision === 0) continue;
-    if ((await appliedCount(run, file.namespace, syncRevision)) === null) return false;
+    if ((await appliedCount(run, file.namespace, syncRevision, run.job.isPlain)) === null) return false;
   }
   return true;
 }
@@ -65,13 +70,23 @@ export async function adopt(job: SyncJob, planned: ComparedFile): Promise<Compar
   return adopted;
 }
 
-/** Waits for the instances that read a write, and counts them. Null after Ctrl-C. */
+/**
+ * Waits for the instances that read a write, and counts them. Null after Ctrl-C.
+ * @param isHurried fails only for a rejection, and waits only a moment for one
+ */
 export async function appliedCount(
   { job, following }: Run,
   namespace: string,
   revision: number,
+  isHurried: boolean = false,
 ): Promise<number | null> {
-  const wait = { timeoutMs: job.rollout.timeoutMs, allowStarting: true, advice: '; to go back, revert the commit' };
+  if (job.isPlain && job.context.force === true) return 0;
+  const wait = {
+    timeoutMs: isHurried ? MOMENT_MS : job.rollout.timeoutMs,
+    allowSilent: isHurried,
+    allowStarting: true,
+    advice: '; to go back, revert the commit',
+  };
   const readers = await acceptedBy(job.latchkey.config(namespace), { result: { revision } }, wait, following);
   return readers && new Set(readers.map(({ lease }) => lease)).size;
 }

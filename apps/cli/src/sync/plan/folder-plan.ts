@@ -49,6 +49,8 @@ export type FolderPlan = Effects &
     readonly emptied: readonly string[];
     /** Warnings about the roll-outs of other authors that the sync aborts. */
     readonly aborts?: readonly string[];
+    /** The instances' answers stop the sync, unless it is forced. */
+    readonly isObjected: boolean;
     readonly isAccepted: boolean;
   };
 
@@ -78,11 +80,18 @@ export async function planFolder(
   const unused = [...placesOf(changes, 'added'), ...written].filter(isUnused);
   for (const file of checksStored ? files : []) unused.push(...(await unusedOfStored(job, fleet, file)));
   const isInConflict = files.some(hasConflict) || hidden.some(isRefusal);
+  const isAtomic = whole !== null && job.rollout.stages.length === 0;
+  const rejecting = fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected'));
+  const isObjected = instances.some((each) =>
+    job.isPlain && isAtomic
+      ? each.verdict === 'rejected' && !rejecting.some(({ lease }) => lease === each.lease)
+      : hasFailed(each),
+  );
   return {
     ...effects,
     whole,
     source: job.context.source ?? null,
-    isAtomic: whole !== null && job.rollout.stages.length === 0,
+    isAtomic,
     failsMidway,
     files,
     ignored: job.ignored,
@@ -97,12 +106,13 @@ export async function planFolder(
     notOverwritten: files.flatMap((file) => notOverwritten(job, file)),
     clashes: variableClashes(fleet, changes),
     mixed: mixedMaps(fleet, steps),
-    rejecting: fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected')),
+    rejecting,
+    isObjected,
     misspellings,
     emptied: emptied.map(({ file }) => file.fileName),
     isAccepted:
       !isInConflict &&
-      (job.context.force === true || !(instances.some(hasFailed) || misspellings.some(({ isRefused }) => isRefused))) &&
+      (job.context.force === true || !(isObjected || misspellings.some(({ isRefused }) => isRefused))) &&
       emptied.length === 0,
   };
 }

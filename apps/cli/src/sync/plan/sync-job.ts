@@ -11,6 +11,10 @@ export type SyncJob = SettingsFolder & {
   readonly allowEmpty: boolean;
   readonly context: Pick<SyncContext, 'author' | 'comment' | 'force' | 'source' | 'takeOver'>;
   readonly rollout: RolloutPlan;
+  /** It has no stages and no timeout for instances, so one that is silent, or rejects already, does not stop it. */
+  readonly isPlain: boolean;
+  /** How long a plain sync waits for answers. A plan that is only shown has time to foretell the check of every write too. */
+  readonly waitMs?: number;
 };
 
 export type ComparedFile = SyncedFile & {
@@ -42,6 +46,7 @@ export const requestOf = (
 ): Omit<RequestOf<'configFolderSync'>, 'basis'> => ({
   ...job.context,
   ...planTimeout(job),
+  ...(job.waitMs !== undefined && { waitMs: job.waitMs }),
   files: files.map((file) => withOverwrite(job, file)),
 });
 

@@ -1,4 +1,4 @@
-import { isSlipOf } from '@latchkey/config/rules';
+import { isSlipOf, respelledKey } from '@latchkey/config/rules';
 import { copyOfJson } from './json-copy.js';
 import { fieldAt, isContainer, startsWith, type Outcome, type Path } from './value-paths.js';
 
@@ -18,6 +18,8 @@ type Trial = {
 export async function declaredNear(trial: Trial, ignored: readonly Path[]): Promise<readonly Path[]> {
   const found: Path[] = [];
   for (const path of ignored.slice(0, MAX_SEARCHED_FIELDS)) {
+    const respelled = respelledKey(path.join('/')).split('/');
+    if (fieldAt(trial.after.output, respelled) !== undefined) found.push(respelled);
     const isLacking = (end: number): boolean => fieldAt(trial.after.output, path.slice(0, end + 1)) === undefined;
     const at = path.findIndex((_, end) => isLacking(end) || end === path.length - 1);
     const [parent, name = ''] = [path.slice(0, at), path[at]];

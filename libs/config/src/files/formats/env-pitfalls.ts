@@ -19,9 +19,7 @@ const escapesNothing = (key: string): string =>
 /** @param literal the value with its quotes @param rest what follows it on its last line */
 export function quotedPitfall(key: string, literal: string, rest: string): string | null {
   const [quote, value] = [literal.charAt(0), literal.slice(1, -1)];
-  const expanded = value.replaceAll('\\n', '\n').replaceAll('\\r', '\r');
-  if (quote === '"' && expanded !== value && hasStrayEscape(expanded))
-    return `\\n or \\r is a line break in the value of ${key}; use single quotes to keep it`;
+  if (breaksPath(literal)) return `\\n or \\r is a line break in the value of ${key}; use single quotes to keep it`;
   if (value.includes(`\\${quote}`))
     return `the backslash before a quote is part of the value of ${key}; use the other kind of quotes`;
   if (/^#\S/.test(rest))
@@ -51,5 +49,12 @@ export function barePitfall(key: string, head: string, literal: string): string 
   return trailingComment(key, value);
 }
 
-/** Whether dotenv ends a value without quotes at a "#" that a shell would keep, as in `abc#def` and `#ff0000`. */
-export const isCut = (literal: string): boolean => /^(#[^\s#]|[^'"`#][^#]*(?<!\s)#)/.test(literal);
+function breaksPath(literal: string): boolean {
+  const [, value = ''] = /^"([^"]*)/.exec(literal) ?? [];
+  const expanded = value.replaceAll('\\n', '\n').replaceAll('\\r', '\r');
+  return expanded !== value && hasStrayEscape(expanded);
+}
+
+/** Whether dotenv alters what a shell would keep: it cuts `abc#def` and `#ff0000`, and breaks the line in `"C:\new"`. */
+export const isAltered = (literal: string): boolean =>
+  breaksPath(literal) || /^(#[^\s#]|[^'"`#][^#]*(?<!\s)#)/.test(literal);

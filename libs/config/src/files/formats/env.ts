@@ -4,7 +4,7 @@ import { ConfigFileError, refuseLoneSurrogate } from '../config-file-error.js';
 import { sortedEntries, type Settings } from '../settings-tree.js';
 import type { SourceFile } from '../source-file.js';
 import { exportedNames, withExistingKeys } from './env-names.js';
-import { barePitfall, isCut, quotedPitfall } from './env-pitfalls.js';
+import { barePitfall, isAltered, quotedPitfall } from './env-pitfalls.js';
 import { settingsOfEntries, textOf, type TextEntry } from './text-settings.js';
 
 const QUOTES = ["'", '"', '`'];
@@ -58,7 +58,7 @@ function* entriesOf(file: SourceFile): Generator<TextEntry> {
       // The next line would become a key, which no mask can hide.
       throw file.error(`the value of ${key} goes on in the next lines; put it in quotes`, position);
     } else pitfall = barePitfall(key, head, text.slice(start, end));
-    if (pitfall !== null) file[isCut(text.slice(start, end)) ? 'alters' : 'warn'](pitfall, position);
+    if (pitfall !== null) file[isAltered(text.slice(start, end)) ? 'alters' : 'warn'](pitfall, position);
     yield { key, text: valueOf(text.slice(start, end)), position };
   }
 }

@@ -17,7 +17,6 @@ import {
   warned,
   type ChangeContext,
   type ConfigFileFormat,
-  type ConfigNote,
   type RequestOf,
   type ResultOf,
 } from '@latchkey/contracts';
@@ -33,7 +32,6 @@ import { applyPlan, SHOWN_KEY_CHARACTERS } from '../planner/planned-change.js';
 import { replacedNotes } from '../planner/replaced-values.js';
 import { withinNamespace } from '../settings/schema-findings.js';
 import { refuseUnknownName, snapshotAt, type Snapshot } from '../settings/snapshots.js';
-import { noteAbout } from '../settings/warning-text.js';
 import { FileSecrets } from '../secrets/copies-in-file.js';
 import { isBelowSecret, withSecretsSpared } from '../secrets/imported-secrets.js';
 import { keepSecrets, keptNotes, nothingKept, type KeptSecrets } from '../secrets/keep-secrets.js';
@@ -109,9 +107,8 @@ export async function importFile(
   });
   const sentences = warnings.map(({ code, message }) => (code === 'FILE' ? message : `${code}: ${message}`));
   const replaced = await schedulerOf(parts.clock).run(replacedNotes(parts, request, { ...applied, call, revision }));
-  const spellings = imported.spellings.map((message) => ({ code: 'SPELLING', keys: [], message }));
   const { changes, notes: copies } = await schedulerOf(parts.clock).run(secrets.maskedChanges(applied.changes));
-  const notes = [...notesOf(imported, kept), ...(applied.notes ?? []), ...copies, ...replaced, ...spellings];
+  const notes = [...keptNotes(kept, imported.secretFieldKeys), ...(applied.notes ?? []), ...copies, ...replaced];
   return {
     ...applied,
     changes,
@@ -120,11 +117,6 @@ export async function importFile(
     ...(warnings.length > 0 && { warningDetails: warnings }),
   };
 }
-
-export const notesOf = (imported: ImportedSettings, kept: KeptSecrets): readonly ConfigNote[] => [
-  ...noteAbout('STORED_WHOLE', imported.wholeKeys),
-  ...keptNotes(kept, imported.secretFieldKeys),
-];
 
 /** Reads a file against the settings that decide what its format leaves open. @throws WireError */
 export async function parseFile(
@@ -146,7 +138,7 @@ export async function parseFile(
       schemas: schemasOf(parts, namespace),
       fileSchema: schema,
       edits,
-      separatesSpellings: request.strict === true,
+      ignoresUnchanged: request.strict === true,
       secretKeys,
       current: await packed(parts, stored, (key, value) => {
         const plain = parts.sealer.open(settingKey(namespace, key), value);

@@ -1,4 +1,4 @@
-import type { RequestOf } from '@latchkey/contracts';
+import { MAX_WRITE_WAIT_MS, type RequestOf } from '@latchkey/contracts';
 import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import type { Candidate, LeaseId, Reader } from '@latchkey/state-machine';
@@ -7,8 +7,6 @@ import type { PeerVersions } from '../../cluster/upgrade/peer-versions.js';
 
 /** The ids of questions lie above those of all roll-outs. */
 const FIRST_ID = 2 ** 48;
-/** The longest that a write waits for its readers. With the write itself, it stays below 2 seconds. */
-export const MAX_WAIT_MS = 1_500;
 
 export const isQuestionId = (id: number): boolean => id >= FIRST_ID;
 
@@ -110,7 +108,7 @@ export class Questions {
     );
     for (const { id, leaseId, readerId } of asked)
       this.held.set(leaseId, (this.held.get(leaseId) ?? new Map()).set(id, { id, readerId, candidate, asker }));
-    this.parts.clock.setTimer(MAX_WAIT_MS, () => {
+    this.parts.clock.setTimer(MAX_WRITE_WAIT_MS, () => {
       for (const { id, leaseId } of asked) this.drop(leaseId, id);
     });
     const reached = new Set(this.parts.prompt([...new Set(asked.map(({ leaseId }) => leaseId))]));

@@ -1,4 +1,4 @@
-import type { ResultOf, RolloutAssignment } from '@latchkey/contracts';
+import { MAX_WRITE_WAIT_MS, type ResultOf, type RolloutAssignment } from '@latchkey/contracts';
 import { eachInSteps, mapInSteps, type Steps } from '@latchkey/scheduler';
 import {
   CONFIG_PREFIX,
@@ -17,7 +17,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
-import { MAX_WAIT_MS, type Question } from '../readers/questions.js';
+import type { Question } from '../readers/questions.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { roleOf } from './rollout-watches.js';
 import { namespaceOfPrefix } from '../readers/wire-rollout.js';
@@ -123,7 +123,7 @@ function askedBy(reader: StateReader, leaseId: LeaseId, { id, readerId, candidat
     role: 'check',
     isAnswered: false,
     startRevision: reader.revision,
-    timeoutMs: MAX_WAIT_MS,
+    timeoutMs: MAX_WRITE_WAIT_MS,
     wantsDeclared: true,
     readers: [readerId],
     candidate: values,

@@ -77,7 +77,7 @@ export function refuseTouched({ touched, hidden }: KeptSecrets, nameOf = (key: s
   if (hiding !== undefined)
     throw wireError(
       'INVALID_ARGUMENT',
-      `${nameOf(hiding[0])} would hide the secret ${nameOf(hiding[1])}, which has no fields. Use another key, or if that is meant, write it with --secret (secret: true), or with --no-secret (secret: false) to store plain text`,
+      `${nameOf(hiding[0])} would hide the secret ${nameOf(hiding[1])}, or a field of it. Use another key, or if that is meant, write it with --secret (secret: true), or with --no-secret (secret: false) to store plain text`,
       { field: 'secret' },
     );
   throw wireError(

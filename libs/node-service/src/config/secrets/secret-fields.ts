@@ -90,14 +90,17 @@ export class SecretKeys {
     });
   }
 
-  /** The stored secret above a new key that is no object. Readers would get a folder in its place. */
+  /** The stored secret above a new key that is no object, or whose field above the key is none. Readers would get a folder there. */
   hiddenBy(key: string): string | undefined {
     if (this.valueAt(key) !== undefined) return undefined;
     return keysAbove(key).find((above) => {
       const value = this.valueAt(above);
       if (value === undefined || !isSecretValue(value)) return false;
       const plain = this.parts.sealer.open(this.wholeKey(above), value);
-      return plain instanceof WireError || !hasFields(parsedObject(plain));
+      let field: unknown = plain instanceof WireError ? null : parsedObject(plain);
+      for (const name of key.split('/').slice(above.split('/').length, -1))
+        if (hasFields(field)) field = Object.hasOwn(field, name) ? field[name] : {};
+      return !hasFields(field);
     });
   }
 

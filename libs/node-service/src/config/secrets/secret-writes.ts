@@ -16,7 +16,7 @@ import {
 import { WireError, wireError } from '../../wire/wire-error.js';
 import { settingPath, type SecretSealer } from '../../cluster/encryption/secret-sealer.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { refuseBlankOverrides } from './blank-overrides.js';
+import { refuseHiddenSecrets } from './hidden-secrets.js';
 import { refuseCopiedMasks } from './copied-masks.js';
 import { keepSecrets, refuseTouched } from './keep-secrets.js';
 import { withSecretPuts } from './secret-puts.js';
@@ -60,7 +60,7 @@ export class SecretWrites {
       if (kept !== command) checkSize(kept);
       const sealed = isChangeCommand(kept) ? yield* this.sealed(kept, origin) : kept;
       yield* refuseCopiedMasks(this.reader, settingValuesOf(sealed));
-      yield* refuseBlankOverrides({ reader: this.reader, sealer: this.sealer }, sealed);
+      yield* refuseHiddenSecrets({ reader: this.reader, sealer: this.sealer }, sealed);
       const secret = overwrittenSecret(this.reader, sealed);
       return secret === null ? sealed : overwriteError(sealed, secret);
     } catch (error) {

@@ -41,11 +41,3 @@ export function findingWarnings({ findings, keys }: Rollout): readonly ConfigWar
     ),
   ];
 }
-
-const NOTES = {
-  STORED_WHOLE: (named: string) =>
-    `${named}: stored as one value, because the schema describes an object. The fields have no keys of their own; get the object, or read them with live or layers`,
-};
-
-export const noteAbout = (code: keyof typeof NOTES, keys: readonly string[]): readonly ConfigNote[] =>
-  warningAbout(code, keys, NOTES[code]);

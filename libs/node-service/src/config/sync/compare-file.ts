@@ -59,7 +59,7 @@ export async function compareFile(parts: ConfigParts, request: FileRequest, call
   const textFile = isText ? bytesOfText(request.fileName) : null;
   const first = await read();
   const { settings, ...shape } = await scheduler.run(shapeOf(first.stored, first.bases, viewer, textFile));
-  // With `prune`, the target holds the file's keys and no others. `strict` sets harmless spellings apart.
+  // With `prune`, the target holds the file's keys and no others. `strict` leaves out the warnings about unchanged values.
   const parse = (edits?: KeptEdits): Promise<Import> =>
     parseFile(parts, { ...request, prune: true, strict: true }, { stored: settings, ...shape, call, schema, edits });
   const parsed = await parse();

@@ -12,22 +12,19 @@ import {
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { isSyncComment, key as toKey, type StateReader } from '@latchkey/state-machine';
 import type { RunCall } from '../../call/call.js';
+import { keptNotes } from '../secrets/keep-secrets.js';
 import { unmarkedSides } from '../secrets/marked-change.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../settings/config-command.js';
 import type { ConfigParts } from '../commit/config-parts.js';
-import { notesOf, schemasOf } from '../edits/import-export.js';
 import { authorOf } from '../planner/replaced-values.js';
 import { warningAbout } from '../settings/warning-text.js';
 import { viewerOf, type Compared } from './compare-file.js';
-import { isKind } from './forms.js';
 import { isSecret } from '../settings/json-values.js';
-import { oldNamespaceNotes } from './old-namespace.js';
 import { otherAuthors } from './other-authors.js';
 import { otherSourceNotes } from './other-sources.js';
 import { runningRollout } from './running-rollout.js';
-import { adoptedKind, formOf } from './sync-command.js';
 import { vanishedFiles } from './vanished-files.js';
 
 type Result = ResultOf<'configSync'>;
@@ -45,9 +42,13 @@ export async function fileResult(
     secrets.maskedChanges(result.changes, 'take it out of the file, and use "config set --secret"'),
   );
   const isOther = otherAuthors(parts, compared, call);
-  const all = [result.notes ?? [], notes, notesOf(parsed.imported, compared.kept), await schemaNotes(parts, compared)];
+  const all = [
+    result.notes ?? [],
+    notes,
+    keptNotes(compared.kept, parsed.imported.secretFieldKeys),
+    await schemaNotes(compared),
+  ];
   all.push(await scheduler.run(otherSourceNotes(parts.reader, compared, call.guard.may)));
-  all.push(await scheduler.run(oldNamespaceNotes(parts.reader, compared, call.guard.may)));
   const search = { source: viewerOf(request).source, author: authorOf(parts, request, call), isOther };
   return {
     ...result,
@@ -89,59 +90,28 @@ function ownerNotes({ foreign, released, adopted, request }: Compared): ConfigNo
   ];
 }
 
-function baseNotes(compared: Compared): readonly ConfigNote[] {
-  const { edits, assumed, equal, stored, own, parsed, request, changes } = compared;
-  return [
-    ...warningAbout(
-      'BASE_ERASED',
-      edits.flatMap(({ key, state }) => (state === 'kept' && assumed.has(key) ? key : [])),
-      (named) =>
-        `${request.fileName}: ${named}: the last synced value was purged, so the hand edit stays even if the file has changed`,
-    ),
-    ...warningAbout(
-      'FORM_LOST',
-      [...changes.keys()].filter((key) => changes.get(key) === null && adoptedKind(compared, key, null) !== null),
-      (named) =>
-        `${request.fileName}: ${named}: its adopted name, type or whole map ends with the key, so a revert may store another`,
-    ),
-    ...warningAbout(
-      'FORM_KEPT',
-      [...parsed.shapedKeys].filter((key) => own.has(key) && !isKind(own.get(key)?.claim.stamp.form)),
-      (named) =>
-        `${request.fileName}: ${named}: keeps the name, type or whole map that is stored; for the file's own, sync once without the key`,
-    ),
-    ...warningAbout(
-      'FORM_KEPT',
-      equal.filter((key) => formOf(compared, key, stored.get(key) ?? null) === 'unordered'),
-      (named) =>
-        `${request.fileName}: ${named}: keeps the order of fields that is stored; for the file's order, name the key in --overwrite`,
-    ),
-  ];
-}
+const baseNotes = ({ edits, assumed, request }: Compared): readonly ConfigNote[] =>
+  warningAbout(
+    'BASE_ERASED',
+    edits.flatMap(({ key, state }) => (state === 'kept' && assumed.has(key) ? key : [])),
+    (named) =>
+      `${request.fileName}: ${named}: the last synced value was purged, so the hand edit stays even if the file has changed`,
+  );
 
 /**
  * A file's schema cannot be stored: it describes a whole file, and storing one takes the right to reveal secrets. So the plan checks
  * the hand edits against it.
  */
-async function schemaNotes(
-  parts: ConfigParts,
-  { request, edits, stored, bases, parse }: Compared,
-): Promise<readonly ConfigNote[]> {
-  const { namespace, fileName, schema, dryRun } = request;
+async function schemaNotes({ request, edits, stored, parse }: Compared): Promise<readonly ConfigNote[]> {
+  const { fileName, schema, dryRun } = request;
   if (schema === undefined || dryRun !== true) return [];
   const staying = edits
     .filter(({ state }) => state === 'kept' || state === 'extra')
     .map(({ key, stored: field }) => ({ key, value: stored.get(key) ?? field }))
     .filter(({ value }) => !isSecret(value));
   const problem = staying.length === 0 ? undefined : (await parse(staying)).imported.editProblem;
-  if (problem !== undefined)
-    return [
-      { code: 'EDIT_BREAKS_SCHEMA', keys: [], message: `a hand edit breaks the schema of ${fileName}: ${problem}` },
-    ];
-  const message = `the schema of ${fileName} does not stop a hand edit, but a plan names one that breaks it; to stop them, use "config schema set"`;
-  // Not in every pull request: only at first, and while there are hand edits.
-  const isNews = bases.head.revision === 0 || staying.length > 0;
-  return !isNews || schemasOf(parts, namespace).length > 0 ? [] : [{ code: 'SCHEMA_NOT_STORED', keys: [], message }];
+  const message = `a hand edit breaks the schema of ${fileName}: ${problem}`;
+  return problem === undefined ? [] : [{ code: 'EDIT_BREAKS_SCHEMA', keys: [], message }];
 }
 
 export function lastEditOf(

@@ -36,7 +36,7 @@ export function formOf(compared: Compared, key: string, value: Value): Stamp['fo
 }
 
 /** The form that an earlier sync has adopted for a key, which now gets `value`. */
-export function adoptedKind({ own, foreign, isText, request }: Compared, key: string, value: Value): Kind | null {
+function adoptedKind({ own, foreign, isText, request }: Compared, key: string, value: Value): Kind | null {
   const { claim, value: base = null } = own.get(key) ?? foreign.get(key)?.[0] ?? {};
   const form = claim?.stamp.form;
   if (isKind(form)) return form;

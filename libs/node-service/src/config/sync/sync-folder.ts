@@ -14,7 +14,7 @@ import { askJointly } from '../rollouts/joint-plan.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
 import { copiesAfterWrites } from '../secrets/plain-copies.js';
 import { wireError, WireError } from '../../wire/wire-error.js';
-import { settingKey } from '../settings/config-command.js';
+import { NO_CHECK, settingKey } from '../settings/config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../commit/config-parts.js';
 import { schemasOf } from '../edits/import-export.js';
 import { commandOf } from '../planner/planned-change.js';
@@ -49,7 +49,7 @@ const LAST_PLANS = new WeakMap<ConfigParts, LastPlan<PlannedFile>>();
 
 /** What a sync of these files would do. @throws WireError */
 export async function planFolder(parts: ConfigParts, request: PlanRequest, call: RunCall): Promise<PlanResult> {
-  const { files: given, folder, check, ...context } = request;
+  const { files: given, folder, check, waitMs, ...context } = request;
   const schemaRevision = parts.reader.configSchemas.revision;
   const outcomes = await forEachFile(given, async (file) => {
     try {
@@ -67,8 +67,9 @@ export async function planFolder(parts: ConfigParts, request: PlanRequest, call:
   const isAtomic = fitsOneCommand(valuesOf(files));
   const asks = check === true && isAtomic && files.length === given.length;
   if (asks) lastPlanOf(parts).keep(call.sink, { request, schemaRevision, files });
+  const change = { ...changeOf(valuesOf(files)), ...(waitMs !== undefined && NO_CHECK) };
   const answers = asks
-    ? await askJointly(parts, { ...request, change: changeOf(valuesOf(files)), stacks }, call)
+    ? await askJointly(parts, { ...request, ...(waitMs !== undefined && { timeoutMs: waitMs }), change, stacks }, call)
     : null;
   return {
     files: outcomes.map(({ result }) => result),
@@ -88,7 +89,7 @@ export async function syncFolder(
   request: SyncRequest,
   call: RunCall,
 ): Promise<ResultOf<'configFolderSync'>> {
-  const { files: given, basis: planned, ...context } = request;
+  const { files: given, basis: planned, waitMs, ...context } = request;
   const first = async (): Promise<readonly PlannedFile[]> =>
     (await schedulerOf(parts.clock).run(lastPlanOf(parts).take(call.sink, request, parts.reader))) ??
     forEachFile(given, async (file) =>
@@ -106,7 +107,7 @@ export async function syncFolder(
       hidden.some(({ by, kind }) => by.length > 0 && kind !== 'unsynced');
     if (isRefused || basis.changes !== planned.changes || !fitsOneCommand(valuesOf(files)))
       return recalled(parts, files, call);
-    if (basis.scene !== askedScene && request.force !== true) {
+    if (basis.scene !== askedScene && request.force !== true && waitMs === undefined) {
       const { instances } = await askJointly(parts, { ...request, change: changeOf(valuesOf(files)), stacks }, call);
       const objections = instances.filter(({ verdict }) => verdict === 'rejected' || verdict === 'silent');
       if (objections.length > 0) return { revision: 0, objections };
@@ -122,7 +123,7 @@ export async function syncFolder(
     const command = await schedulerOf(parts.clock).run(commitOf(due, others));
     throwIfDenied(call.guard.denial(needsOfCommand(command)));
     const checkedRevision = Math.min(...files.map(({ compared }) => compared.revision));
-    const checkTimeoutMs = request.timeoutMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS;
+    const checkTimeoutMs = waitMs ?? request.timeoutMs ?? DEFAULT_ROLLOUT_TIMEOUT_MS;
     const outcome = await commit(parts, { ...command, checkedRevision, checkTimeoutMs }, call.origin);
     return outcome && { revision: outcome.revision, objections: [] };
   });

@@ -58,3 +58,16 @@ export function* checkRollbackScope(
   if (above !== undefined) throw halfDone(`${path} would be a field of ${above} again, which has changed since too`);
   return secrets;
 }
+
+/** The prefix `test` also covers `test2`, which a caller who names the key or section `test` hardly means. @throws WireError */
+export function refuseNeighbours(
+  { namespace, prefix = '' }: RequestOf<'configRollback'>,
+  keys: readonly string[],
+  changes: readonly { readonly key: string }[],
+): void {
+  const isOwn = (key: string): boolean => `${key}/`.startsWith(`${prefix}/`);
+  const neighbours = changes.map(({ key }) => key).filter((key) => !isOwn(key));
+  if (prefix === '' || prefix.endsWith('/') || neighbours.length === 0 || !keys.some(isOwn)) return;
+  const message = `prefix: the rollback would also change ${firstOf(neighbours)}; for the section alone, use ${namespace}/${prefix}/, and for the key, no prefix`;
+  throw wireError('INVALID_ARGUMENT', message, { field: 'prefix' });
+}

@@ -1,59 +1,70 @@
 import { alteredText, type ConfigWarning } from '@latchkey/contracts';
 import { isSecretValue, key as toKey, singleKey, type StateReader } from '@latchkey/state-machine';
-import { isFolder } from '@latchkey/config/jobs';
+import { editDistance, isFolder } from '@latchkey/config/jobs';
 import type { Guard } from '../../auth/principal.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { parsed } from '../settings/shadows.js';
 import type { Layers } from './intended-writes.js';
 
-/** That of `"disabled,"`. */
-const MAX_WORD_BYTES = 11;
-const MAX_VERSION_BYTES = 64;
-const QUOTE = 0x22;
+const MAX_DEPTH = 16;
+/** Only text and a decimal number can be altered. */
+const MARKS = Buffer.from('".');
+
+/** The present value at a key of a layer: its own, or that of a field of an object above it. A secret has none. */
+export type Held = (layer: string, name: string) => unknown;
+
+/** Parses each object once. Use it for one write only. */
+export function heldValues(reader: StateReader): Held {
+  const values = new Map<Uint8Array, unknown>();
+  return (layer, name) => {
+    const names = name.split('/');
+    for (let count = names.length; count > 0; count -= 1) {
+      const stored = reader.get(toKey(layer + names.slice(0, count).join('/')))?.value;
+      if (stored === undefined || isSecretValue(stored)) continue;
+      if (!values.has(stored)) values.set(stored, parsed(stored));
+      return names.slice(count).map(textOfBytes).reduce(fieldOf, values.get(stored));
+    }
+    return undefined;
+  };
+}
+
+const fieldOf = (value: unknown, name: string): unknown =>
+  isFolder(value) && Object.hasOwn(value, name) ? value[name] : undefined;
 
 /**
  * Finds a word such as `False` in place of a boolean, and a number such as 1.1 in place of a version, whichever client has
  * parsed them. Other text is checked where it is parsed.
  */
 export function alteredValues(reader: StateReader, layers: Layers, may: Guard['may']): readonly ConfigWarning[] {
-  const mayRead = (key: string): boolean => may({ permission: 'read', range: singleKey(toKey(key)) });
-  for (const [prefix, values] of layers)
+  const heldAt = heldValues(reader);
+  for (const [prefix, values] of layers) {
+    const others = Array.from(reader.readers.byView(prefix), ([first]) => first?.[1].prefixes ?? []).flat();
+    const stack = [...new Set([prefix, ...others])];
     for (const [name, value] of values) {
-      if (value !== null && replacesVersion(reader.get(toKey(prefix + name))?.value, value) && mayRead(prefix + name))
-        return [problemOf(name, 'a number would replace a version; put it in quotes')];
-      if (value?.[0] !== QUOTE || value.length > MAX_WORD_BYTES) continue;
-      const word = parsed(value);
-      if (typeof word !== 'string' || alteredText(word, word, true) === null) continue;
-      if (!mayRead(prefix + name)) continue;
-      const problem = alteredText(word, word, heldAt(reader, prefix, name));
-      if (problem !== null) return [problemOf(name, `${word} ${problem}`)];
+      if (value === null || !MARKS.some((mark) => value.includes(mark)) || isSecretValue(value)) continue;
+      const held = stack.reduce<unknown>((found, layer) => found ?? heldAt(layer, name), undefined);
+      const key = textOfBytes(name);
+      const message = held === undefined ? undefined : problemOf(key, parsed(value), held);
+      if (message !== undefined && may({ permission: 'read', range: singleKey(toKey(prefix + name)) }))
+        return [{ code: 'FILE', keys: [key], message }];
     }
+  }
   return [];
 }
 
-function problemOf(name: string, problem: string): ConfigWarning {
-  const key = textOfBytes(name);
-  return { code: 'FILE', keys: [key], message: `${key}: ${problem}` };
-}
-
-const replacesVersion = (held: Uint8Array | undefined, value: Uint8Array): boolean =>
-  held?.[0] === QUOTE &&
-  held.length <= MAX_VERSION_BYTES &&
-  value.length <= MAX_VERSION_BYTES &&
-  /^"v?\d+\.\d+\.\d/.test(Buffer.from(held).toString()) &&
-  /^\d+\.\d+$/.test(Buffer.from(value).toString());
-
-/** The present value of a key: its own, that of a field of an object above it, or that of another layer of its readers. */
-function heldAt(reader: StateReader, prefix: string, name: string): unknown {
-  const names = name.split('/');
-  const others = Array.from(reader.readers.byView(prefix), ([first]) => first?.[1].prefixes ?? []).flat();
-  for (const layer of new Set([prefix, ...others]))
-    for (let count = names.length; count > 0; count -= 1) {
-      const stored = reader.get(toKey(layer + names.slice(0, count).join('/')))?.value;
-      if (stored === undefined || isSecretValue(stored)) continue;
-      return names
-        .slice(count)
-        .reduce((each, field) => (isFolder(each) ? each[textOfBytes(field)] : undefined), parsed(stored));
-    }
-  return undefined;
+function problemOf(path: string, value: unknown, held: unknown, depth: number = 0): string | undefined {
+  if (typeof value === 'number' && !Number.isInteger(value) && typeof held === 'string' && /^v?\d+\.\d+\.\d/.test(held))
+    return `${path}: a number would replace a version; put it in quotes`;
+  if (typeof value === 'string' && typeof held === 'boolean') {
+    // A .properties file keeps quotes, and a comment after the value.
+    const [, typed = value] = /^["' ]*(\w+)["' ]*(?:(?:#|;|\/\/).*)?$/.exec(value) ?? [];
+    const isMisspelt = (word: string): boolean =>
+      typed.length <= word.length + 1 && editDistance(typed.toLowerCase(), word) <= 1;
+    const problem = alteredText(['true', 'false'].find(isMisspelt) ?? typed, value, held);
+    return problem === null ? undefined : `${path}: ${value} ${problem}`;
+  }
+  if (!isFolder(value) || !isFolder(held) || depth === MAX_DEPTH) return undefined;
+  return Object.keys(value)
+    .map((name) => problemOf(`${path}/${name}`, value[name], fieldOf(held, name), depth + 1))
+    .find(Boolean);
 }

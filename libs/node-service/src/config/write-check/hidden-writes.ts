@@ -1,4 +1,4 @@
-// Finds the writes that no running reader would see.
+// Finds the writes that no running reader would see, or not as they were meant.
 import { isFolder, keysAbove } from '@latchkey/config/jobs';
 import { SECRET_MASK, type ConfigWarning } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
@@ -17,6 +17,7 @@ import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { parsed } from '../settings/shadows.js';
 import { firstOf, warningAbout } from '../settings/warning-text.js';
+import { heldValues, type Held } from './altered-values.js';
 import type { Layers } from './intended-writes.js';
 
 type Scene = {
@@ -25,6 +26,8 @@ type Scene = {
   readonly may: Guard['may'];
   /** That of the change which the write takes back, or 0. */
   readonly undoneRevision: number;
+  /** A folder has every layer, and its plan says what the later ones override. */
+  readonly isSync: boolean;
 };
 /** An innermost value of a written setting. */
 type Field = { readonly prefix: string; readonly name: string; readonly path: string; readonly value: unknown };
@@ -32,46 +35,74 @@ type Field = { readonly prefix: string; readonly name: string; readonly path: st
 const NULL_JSON = Buffer.from('null');
 const MAX_DEPTH = 16;
 
-/**
- * Objects to a write of which readers would see nothing, and to any change that keys below hide. A larger write may change a
- * default that a later layer overrides.
- */
+/** Objects to any change that keys below or later layers hide from every reader, and to a key that takes another's place. */
 export function* hiddenWrites(scene: Scene, views: readonly Reader[]): Steps<readonly ConfigWarning[]> {
-  const { reader, layers } = scene;
-  const isSingle = layers.size === 1 && [...layers.values()].every(({ size }) => size === 1);
+  const { reader, layers, isSync } = scene;
+  const isSingle = !isSync && layers.size === 1 && [...layers.values()].every(({ size }) => size === 1);
   const [covered, below] = [new Set<string>(), new Set<string>()];
   const [overridden, later] = [new Set<string>(), new Set<string>()];
-  let hasEffect = false;
-  for (const [prefix, values] of layers)
-    for (const [name, value] of values) {
-      yield;
-      // Once the write has an effect, only keys below can refuse it.
-      if (hasEffect && currentKeys(reader, `${prefix}${name}/`).next().done === true) continue;
-      const touched = views.filter((view) => view.prefixes.includes(prefix) && namesOf(values).touches(view));
+  const heldAt = heldValues(reader);
+  for (const [prefix, values] of layers) {
+    const touched = views.filter((view) => view.prefixes.includes(prefix) && namesOf(values).touches(view));
+    const hasLater = !isSync && touched.some(({ prefixes }) => prefixes.at(-1) !== prefix);
+    for (const [name, value] of touched.length === 0 ? [] : values) {
+      yield touched.length;
+      if (value === null) continue;
       const stored = reader.get(toKey(prefix + name))?.value;
-      // A larger write may repeat a stored value, as a script that seeds the settings does.
-      if (stored !== undefined && (value === null || (!isSingle && Buffer.compare(stored, value) === 0))) {
-        hasEffect = true;
-        continue;
-      }
-      for (const field of value === null ? [] : changedFields(prefix, name, { stored, value })) {
+      const lost = stored === undefined ? replacedAbove(scene, heldAt, touched, { prefix, name }) : undefined;
+      if (lost !== undefined)
+        return warningAbout(
+          'SHADOWED',
+          [textOfBytes(name)],
+          (named) =>
+            `${named} would turn the value of ${lost} into an object; set ${lost} as a whole, or delete it first`,
+        );
+      if (!hasLater && !hasKeysBelow(reader, prefix + name)) continue;
+      // A larger write may repeat a stored value, as a script that seeds the settings does, or have a blank section.
+      if (!isSingle && Buffer.compare(stored ?? NULL_JSON, value) === 0) continue;
+      for (const field of changedFields(prefix, name, { stored, value })) {
         const hiders: string[] = [];
         const readers = touched.filter((view) => reads(view, field));
         for (const view of readers) hiders.push(...(yield* hiderOf(scene, view, field)));
-        hasEffect ||= hiders.length < readers.length;
-        if (hiders.length < readers.length) continue;
-        for (const key of hiders) {
+        for (const key of hiders.length < readers.length ? [] : hiders) {
           (key.startsWith(prefix) ? covered : overridden).add(textOfBytes(name));
           if (!key.startsWith(prefix)) later.add(textOfBytes(key).split('/')[1] ?? '');
           else below.add(mayRead(scene, key) ? textOfBytes(key.slice(prefix.length)) : namespaceOfPrefix(prefix));
         }
       }
     }
-  return warningAbout('SHADOWED', hasEffect || below.size > 0 ? [...covered] : [...overridden], (named) =>
+  }
+  return warningAbout('SHADOWED', below.size > 0 || isSync ? [...covered] : [...overridden], (named) =>
     below.size > 0
-      ? `keys below ${named} override it (${firstOf(below)}); set those, or delete them with --replace (replace: true)`
+      ? `keys below ${named} override it (${firstOf(below)}); set those, or delete them${isSync ? '' : ' with --replace (replace: true)'}`
       : `every instance that reads ${named} has a later layer that overrides it (${firstOf(later)}); change it there`,
   );
+}
+
+const hasKeysBelow = (reader: StateReader, key: string): boolean => currentKeys(reader, `${key}/`).next().done !== true;
+
+/** The value above a new key that readers would lose, as `hosts` for `hosts/0`. A later layer may replace any but a list. */
+function replacedAbove(
+  scene: Scene,
+  heldAt: Held,
+  views: readonly Reader[],
+  { prefix, name }: Pick<Field, 'prefix' | 'name'>,
+): string | undefined {
+  const isWritten = (layer: string, path: string): boolean =>
+    [path, ...keysAbove(path)].some((each) => scene.layers.get(layer)?.has(each));
+  for (const path of keysAbove(name).filter((each) => !hasKeysBelow(scene.reader, prefix + each)))
+    for (const view of views.filter((each) => `${path}/`.startsWith(folderOf(each.path)))) {
+      const stack = view.prefixes.slice(0, view.prefixes.lastIndexOf(prefix) + 1);
+      const layer = stack.findLast(
+        (each) => (heldAt(each, path) ?? null) !== null || hasKeysBelow(scene.reader, each + path),
+      );
+      if (layer === undefined || isWritten(layer, path) || hasKeysBelow(scene.reader, layer + path)) continue;
+      const held = heldAt(layer, path);
+      // A reader whose whole value is no object may be waiting for this repair.
+      const isLost = Array.isArray(held) || (!isFolder(held) && layer === prefix && path !== view.path);
+      if (isLost && mayRead(scene, layer + path)) return textOfBytes(path);
+    }
+  return undefined;
 }
 
 /** An undo may take back a change that readers never saw. A key that was written since is an objection, as for any write. */

@@ -1,5 +1,5 @@
 // Finds slips: written keys that no running reader uses, and that look like a misspelling of one which they do.
-import { isSlipOf, keysAbove } from '@latchkey/config/jobs';
+import { isSlipOf, keysAbove, respelledKey } from '@latchkey/config/jobs';
 import type { ConfigWarning } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { ChangedNames, folderOf, namesOf, prefixRange, type Reader, type StateReader } from '@latchkey/state-machine';
@@ -7,6 +7,7 @@ import type { Guard } from '../../auth/principal.js';
 import { currentKeys } from '../../kv/pages.js';
 import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
+import { heldValues } from './altered-values.js';
 import type { Layers } from './intended-writes.js';
 import type { Poll } from './poll-readers.js';
 
@@ -32,11 +33,27 @@ export function* slippedKeys(
   views: readonly Reader[],
   poll: Poll,
 ): Steps<readonly ConfigWarning[]> {
+  const heldAt = heldValues(scene.reader);
   for (const [prefix, values] of scene.layers) {
     const own = views.filter(({ prefixes }) => prefixes.includes(prefix));
     const replies = poll.accepting.filter(({ reader }) => reader.prefixes.includes(prefix));
     const unread = new Set(Array.from(values).flatMap(([name, value]) => (value === null ? [] : name)));
     for (const view of own) for (const name of namesOf(values).within(view)) unread.delete(name);
+    const isKnown = (key: string): boolean =>
+      values.has(bytesOfText(key)) && (scene.isSync || values.get(bytesOfText(key)) !== null);
+    // A reader without a validator keeps every key, so the stored values must tell what it uses.
+    for (const [name, value] of values) {
+      const meant = respelledKey(name);
+      if (meant === name || value === null || isKnown(textOfBytes(meant))) continue;
+      yield own.length;
+      const readers = own.filter((view) => isWithin(view.path, meant));
+      const layers = [...new Set(readers.flatMap(({ prefixes }) => prefixes))].filter((layer) =>
+        scene.may({ permission: 'read', range: prefixRange(layer) }),
+      );
+      const isHeld = (key: string): boolean => layers.some((layer) => heldAt(layer, key) !== undefined);
+      const isMisread = readers.some(({ path }) => !isWithin(path, name)) && unread.has(name);
+      if ((isMisread || isHeld(meant)) && !isHeld(name)) return [slip(textOfBytes(name), textOfBytes(meant))];
+    }
     const dropped = replies
       .flatMap(({ answer }) => answer.unused?.map(bytesOfText) ?? [])
       .filter((path) => [path, ...keysAbove(path)].some((name) => values.has(name)));
@@ -55,8 +72,6 @@ export function* slippedKeys(
           names.touches(reader) ? (answer.declared ?? siblingsOf(scene, prefix, path)) : [],
         ),
       ];
-      const isKnown = (key: string): boolean =>
-        values.has(bytesOfText(key)) && (scene.isSync || values.get(bytesOfText(key)) !== null);
       const meant = declared.find((each) => isSlipOf(typed, each) && !isKnown(each));
       if (meant !== undefined) return [slip(typed, meant)];
     }

@@ -1,4 +1,4 @@
-import type { ConfigNote } from '@latchkey/contracts';
+import { MAX_WRITE_WAIT_MS, type ConfigNote } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
 import {
   audienceFor,
@@ -17,11 +17,10 @@ import { wireError, type WireError } from '../../wire/wire-error.js';
 import { skippedCheckOf, undoneRevisionOf } from '../settings/config-command.js';
 import { warningAbout } from '../settings/warning-text.js';
 import { alteredValues } from './altered-values.js';
-import { ConcurrentWrites } from './concurrent-writes.js';
+import type { ConcurrentWrites } from './concurrent-writes.js';
 import { hiddenWrites } from './hidden-writes.js';
 import { intendedWrites, maySetOrDelete, type Layers } from './intended-writes.js';
 import { pollReaders, type PollParts, type Reply } from './poll-readers.js';
-import { MAX_WAIT_MS } from '../readers/questions.js';
 import { slippedKeys, slippedNamespace } from './slipped-keys.js';
 
 /** A busy follower is always a little behind, and must not catch up for each write. */
@@ -34,13 +33,14 @@ const MAX_REPEATED_POLLS = 2;
 const REJECTED = 'REJECTED';
 
 type Parts = PollParts & {
+  readonly concurrent: ConcurrentWrites;
   readonly readBarrier: () => Promise<unknown>;
   /** Whether this node has entries that it has not applied, such as a reader's first report. */
   readonly isBehind: () => boolean;
   readonly mayOf: (origin: CommandOrigin) => Guard['may'];
 };
 type Refusals = readonly (WireError | null)[];
-/** `isAsked`: a check or roll-out of its own asks every reader. `mayBeHidden`: a sync keeps every layer in git, and plans what they hide. */
+/** `isAsked`: a check or roll-out of its own asks every reader. `mayBeHidden`: the caller judges that. */
 type Terms = {
   readonly proposal: object;
   readonly may: Guard['may'];
@@ -48,7 +48,7 @@ type Terms = {
   readonly isAsked: boolean;
   /** Its own check also refuses every unused key. */
   readonly isStrict?: boolean;
-  readonly mayBeHidden: boolean;
+  readonly mayBeHidden?: boolean;
   readonly undoneRevision?: number;
   readonly isSync?: boolean;
 };
@@ -65,7 +65,6 @@ export function refusalOf(warnings: readonly ConfigNote[]): WireError {
  * reader would see, or whose text has been altered. Silence is no objection.
  */
 export class WriteCheck {
-  private readonly concurrent = new ConcurrentWrites();
   private caughtUpAtMs = -Infinity;
 
   constructor(private readonly parts: Parts) {}
@@ -94,7 +93,7 @@ export class WriteCheck {
   }
 
   ended(proposal: object): void {
-    this.concurrent.ended(proposal);
+    this.parts.concurrent.ended(proposal);
   }
 
   private async judgeAll(
@@ -103,10 +102,10 @@ export class WriteCheck {
     proposal: object,
   ): Promise<Refusals> {
     const { reader, clock, readBarrier } = this.parts;
-    this.concurrent.started(proposal);
+    this.parts.concurrent.started(proposal);
     await readBarrier();
-    const deadlineMs = clock.nowMs() + MAX_WAIT_MS;
     const all = commands.filter((each) => each !== null);
+    const deadlineMs = clock.nowMs() + Math.min(...all.map(waitOf));
     // A burst of writes costs the readers one question, if all is well.
     if (all.length > 1 && all.every((each) => !isChangeCommand(each) || each.type === 'configChange')) {
       const joint = intendedWrites(reader, all);
@@ -115,7 +114,7 @@ export class WriteCheck {
       if (sizeOf(joint) === parts.reduce((sum, each) => sum + sizeOf(each), 0) && !(await this.judge(joint, terms)))
         return Promise.all(
           commands.map(
-            async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), may, undoneRevisionOf(each)),
+            async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), { may, ...roleOf(each) }),
           ),
         );
     }
@@ -129,14 +128,23 @@ export class WriteCheck {
 
   private async judge(
     layers: Layers,
-    { proposal, may, deadlineMs, isAsked, isStrict = false, isSync = false, mayBeHidden, undoneRevision = 0 }: Terms,
+    {
+      proposal,
+      may,
+      deadlineMs,
+      isAsked,
+      isStrict = false,
+      isSync = false,
+      mayBeHidden = false,
+      undoneRevision = 0,
+    }: Terms,
   ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
     const own = this.ownObjections(layers, may);
     if (own.length > 0) return refusalOf(own);
-    const hidden = mayBeHidden ? null : await this.judgeEffect(layers, may, undoneRevision);
+    const hidden = mayBeHidden ? null : await this.judgeEffect(layers, { may, undoneRevision, isSync });
     if (hidden !== null || isStrict) return hidden;
-    const turn = this.concurrent.turnOf(proposal, layers, this.viewsOf(layers));
+    const turn = this.parts.concurrent.turnOf(proposal, layers, this.viewsOf(layers));
     const poll = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
     if (poll.rejection !== null) return isAsked ? null : refusalOf(this.rejectionBy(poll.rejection, layers, may));
     const slips = await schedulerOf(clock).share(
@@ -148,14 +156,18 @@ export class WriteCheck {
       const { rejection } = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
       if (rejection !== null) return refusalOf(this.rejectionBy(rejection, layers, may));
     }
-    turn.pass();
-    return null;
+    if (!(await turn.pass())) return null;
+    const { rejection } = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
+    return rejection && refusalOf(this.rejectionBy(rejection, layers, may));
   }
 
-  private async judgeEffect(layers: Layers, may: Guard['may'], undoneRevision: number): Promise<WireError | null> {
+  private async judgeEffect(
+    layers: Layers,
+    { may, undoneRevision = 0, isSync = false }: Pick<Terms, 'may' | 'undoneRevision' | 'isSync'>,
+  ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
     const hidden = await schedulerOf(clock).share(
-      hiddenWrites({ reader, layers, may, undoneRevision }, this.viewsOf(layers)),
+      hiddenWrites({ reader, layers, may, undoneRevision, isSync }, this.viewsOf(layers)),
     );
     return hidden.length > 0 ? refusalOf(hidden) : null;
   }
@@ -189,6 +201,10 @@ export class WriteCheck {
   }
 }
 
+/** A sync has asked every instance already, and does not wait twice for a silent one. */
+const waitOf = (command: Command): number =>
+  Math.min(MAX_WRITE_WAIT_MS, command.type === 'syncCommit' ? (command.checkTimeoutMs ?? Infinity) : Infinity);
+
 const sizeOf = (layers: Layers): number => [...layers.values()].reduce((sum, { size }) => sum + size, 0);
 
 /** A plan stores nothing, but that of a folder says whether its sync would be refused. */
@@ -201,7 +217,6 @@ function roleOf(command: Command): Omit<Terms, 'proposal' | 'may' | 'deadlineMs'
   const isSync = command.type === 'syncStep' || command.type === 'syncCommit' || command.type === 'syncPlan';
   return {
     isAsked: 'plan' in command || ('rollout' in command && command.rollout !== null),
-    mayBeHidden: isSync,
     undoneRevision: undoneRevisionOf(command),
     isSync,
     isStrict: command.type === 'checkStart' && command.isStrict,
