@@ -130,7 +130,7 @@ describe('a copy of a secret that its readers need in plain text', () => {
   it('is masked if the secret is in another layer of a running instance', async () => {
     const [base, config] = [await namespaceWith({}), await namespaceWith({}, {})];
     const live = await latchkey.layers([base.namespace, config.namespace]).live('', { reveal: true });
-    const plan = () => config.plan([{ key: 'db', value: DB }], { check: false });
+    const plan = () => config.plan([{ key: 'db', value: DB, secret: false }], { check: false });
     await expect.poll(plan).toMatchObject({
       changes: [{ after: { host: 'a', password: SECRET_MASK } }],
       notes: [{ code: 'PLAIN_COPY' }],

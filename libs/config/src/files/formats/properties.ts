@@ -10,7 +10,7 @@ const SEPARATOR = /^[#!]---\s*$/;
 const CONDITION = /^spring\.(config\.activate\.|profiles($|\[))/;
 
 /** Java drops a backslash before a character that needs no escape, as in the pattern `\d+`. */
-const dropsBackslash = (escaped: string): boolean => escaped.replaceAll(/\\([\\tnrfu:=#!'" \t]|$)/g, '').includes('\\');
+const dropsBackslash = (escaped: string): boolean => escaped.replaceAll(/\\([\\tnrfu:=#! \t]|$)/g, '').includes('\\');
 
 /** Reads a Java .properties file. */
 export function readProperties(file: SourceFile, current: Settings): Settings {
@@ -31,8 +31,11 @@ export function readProperties(file: SourceFile, current: Settings): Settings {
     }
     if (dropsBackslash(node.escapedKey))
       file.warn(`a backslash is dropped from the key ${key}; double it to keep it`, position);
-    if (WINDOWS_PATH.test(node.escapedValue) || dropsBackslash(node.escapedValue) || hasStrayEscape(node.value))
-      file.alters(`a backslash starts an escape in the value of ${key}; double it to keep it`, position);
+    const isPath = WINDOWS_PATH.test(node.escapedValue) || hasStrayEscape(node.value);
+    // Many files escape their quotes needlessly.
+    const isAltered = (): boolean => isPath || dropsBackslash(node.escapedValue.replaceAll(/\\[\\"']/g, ''));
+    if (isPath || dropsBackslash(node.escapedValue))
+      file.alters(`a backslash starts an escape in the value of ${key}; double it to keep it`, position, isAltered);
     if (node.rawLines.slice(1).some((line) => /^[\w.-]+[ \t]*=/.test(line)))
       file.alters(
         `a backslash joins the next line to the value of ${key}; double it to keep it, or indent that line`,
