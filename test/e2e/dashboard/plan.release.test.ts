@@ -106,6 +106,7 @@ it('warns of keys that hide a flag, at a save and at a rollback, and replaces th
   await ui.send('Save');
   await warned.getByText('checkout/defaultVariant').waitFor();
   await ui.button('Dismiss').click();
+  ui.allowFailedRequests(/412.*\/-\/rollback/);
   await ui.button(`Roll back to revision ${revision}`).click();
   await ui.button('Roll back').click();
   await ui.button('Roll back only this part').click();
