@@ -94,29 +94,26 @@ it('an import with a prefix does not prune the siblings of its folder, and an ex
 });
 
 describe('config undo', () => {
-  it('reverts every key of the last change, and shows no secret', async () => {
+  it('reverts every key of the last change', async () => {
     const config = first.config('undo');
-    const password = (value: string) => ({ key: 'password', value, secret: true });
-    await config.apply([{ key: 'changed', value: 1 }, { key: 'removed', value: 1 }, password('old-text')]);
+    await config.apply(['changed', 'removed'].map((key) => ({ key, value: 1 })));
     await config.set('other', 1);
     const { revision } = await config.apply(
       [
         { key: 'changed', value: 2 },
         { key: 'removed', delete: true },
         { key: 'added', value: 2 },
-        password('new-text'),
       ],
       { author: 'ci', comment: 'deploy\x1b' },
     );
     await first.config('undo2').set('later', 1);
     const after = await valuesOf('undo');
-    expect(await json('config undo undo --dry-run')).toMatchObject({ undone: { revision }, changes: [{}, {}, {}, {}] });
+    expect(await json('config undo undo --dry-run')).toMatchObject({ undone: { revision }, changes: [{}, {}, {}] });
     expect(await valuesOf('undo')).toEqual(after);
 
     const { stdout } = await latchkey('config undo undo');
     expect(stdout).toMatch(new RegExp(`^undo of revision ${revision} of .* by ci: deploy\\\\x1b\n- added = 2\n`));
-    expect(stdout).not.toContain('-text');
-    expect(await valuesOf('undo')).toEqual({ changed: 1, removed: 1, other: 1, password: 'old-text' });
+    expect(await valuesOf('undo')).toEqual({ changed: 1, removed: 1, other: 1 });
     expect((await config.history('changed')).at(-1)?.comment).toBe(`undo of revision ${revision}`);
     expect(await latchkey('config undo undo/folder/')).toMatchObject(failure(4, 'not a prefix'));
     const lastChange = async () => `--revision ${(await config.get('changed'))?.revision}`;
@@ -124,6 +121,14 @@ describe('config undo', () => {
     expect(await valuesOf('undo')).toEqual(after);
     await latchkey(`config undo undo/changed ${await lastChange()}`);
     expect(await valuesOf('undo')).toEqual({ ...after, changed: 1 });
+  });
+
+  it('takes a secret back only by its key, and does not show it', async () => {
+    for (const value of ['old-text', 'new-text']) await first.config('vault').set('password', value, { secret: true });
+    expect((await latchkey('config undo vault')).code).not.toBe(0);
+    expect(await valuesOf('vault')).toEqual({ password: 'new-text' });
+    expect((await latchkey('config undo vault/password')).stdout).not.toContain('-text');
+    expect(await valuesOf('vault')).toEqual({ password: 'old-text' });
   });
 
   it('finds a deletion, passes over repeated values, and works after a compaction', async () => {
@@ -140,7 +145,7 @@ describe('config undo', () => {
     const config = first.config('rotated');
     for (const value of ['old', 'new']) await config.set('password', value, { secret: true });
     await config.set('password', 'new', { secret: true, comment: `${REENCRYPTION_COMMENT}k1` });
-    await latchkey('config undo rotated');
+    await latchkey('config undo rotated/password');
     expect(await valuesOf('rotated')).toEqual({ password: 'old' });
   });
 

@@ -178,7 +178,7 @@ it('reads only the changed keys for the plan of one file, unless another value c
     ['limits/max', { mask: true }],
   ]);
 
-  await team.person.config(team.base).set('limits/max', 777);
+  await team.person.config(team.base).set('limits/max', 777, { force: true });
   await team.config.set('LIMITS_MAX', 777, { secret: true });
   const { effects } = await readEffects(team.person, team.app, [{ ...change, type: 'removed', after: undefined }]);
   expect(JSON.stringify(effects)).not.toContain('777');

@@ -92,7 +92,6 @@ it('writes a key that no code reads yet, and goes on naming it', async () => {
 it.each([
   ['default', 'a: 1', 'limits: {maximum: 20}'],
   ['layer', 'limits: {max: 100}', 'limits: {mxa: 20}'],
-  ['section', 'a: 1', 'limit: {max: 120}'],
   ['indent', 'a: 1', 'max: 120'],
 ])('refuses a misspelt key unless the file says that it is meant: %s', async (name, base, misspelt) => {
   const team = await teamOf(name);
@@ -105,6 +104,17 @@ it.each([
   expect(live.value).toMatchObject({ max: 120 });
   team.commit({ 'app.yaml': `${misspelt} # latchkey: allow-fallback limits/max` });
   expect((await team.sync()).code).toBe(0);
+});
+
+it('refuses a slip of a declared section, unless it is forced', async () => {
+  const team = await teamOf('section');
+  team.commit({ 'base.yaml': 'a: 1', 'app.yaml': 'limits: {max: 120}' });
+  await team.sync();
+  const { live } = await team.serve();
+  team.commit({ 'app.yaml': 'limit: {max: 120} # latchkey: allow-fallback limits/max' });
+  expect(await team.sync()).toMatchObject({ code: 10, text: expect.stringContaining('did you mean limits?') });
+  expect(live.value).toMatchObject({ max: 120 });
+  expect((await team.sync('--force')).code).toBe(0);
 });
 
 it('says what was written when a later step fails, and finishes on a rerun', async () => {
