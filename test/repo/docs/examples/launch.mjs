@@ -19,7 +19,7 @@ if (borrows('latchkey')) {
   const neverEnds = /\.(acquire|tryAcquire|campaign)\(|\/\/ hangs/.test(source);
   closers.push(() => (neverEnds ? globalThis.latchkey.close() : globalThis.latchkey.shutdown()));
 }
-if (borrows('pool') || (source.includes('(pool,') && !source.includes('const pool ='))) {
+if (borrows('pool') || (/\(pool,|fence: pool/.test(source) && !source.includes('const pool ='))) {
   const { Pool } = await import('pg');
   globalThis.pool = new Pool({ connectionString: process.env.DATABASE_URL });
 }
