@@ -69,7 +69,8 @@ const Transactional: MethodDecorator = (_target, _key, descriptor: PropertyDescr
 };
 
 export class Accounts {
-  @Transactional @Locked('account') below(): Promise<void> {
+  @Transactional @Locked('account') below(first?: () => unknown): Promise<void> {
+    first?.();
     return deposit(current());
   }
 

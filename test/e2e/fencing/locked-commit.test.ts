@@ -7,9 +7,11 @@ import { Test } from '@nestjs/testing';
 import { from, lastValueFrom } from 'rxjs';
 import { DataSource } from 'typeorm';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fenceSql, Latchkey, type SqlRunner } from '@latchkey/sdk';
+import { detached, fenceSql, Latchkey, type SqlRunner } from '@latchkey/sdk';
+import { enclosingFrames } from '../../../apps/sdk/src/locks/call-chain.js';
 import { currentLock, LatchkeyModule, Locked } from '../../../apps/sdk/src/nest/index.js';
 import { cluster, Gate, startReplica } from '../../../apps/sdk/src/nest/test-support/replicas.js';
+import { collectWholeHeap } from '../../support/heap.js';
 import { fence, insert } from './fence-database.js';
 import {
   Accounts,
@@ -22,6 +24,7 @@ import {
   eightTimes,
   inPg,
   inTypeOrm,
+  pool,
   start,
   useAccounts,
 } from './locked-accounts.js';
@@ -94,6 +97,29 @@ describe.each(Object.entries({ TypeORM: inTypeOrm, pg: inPg }))('a transaction o
       }),
     );
     expect(await balance()).toBe(24);
+  });
+
+  it('keeps a lock once, however many of its calls take it', async () => {
+    const { accounts } = await start();
+    const depths: number[] = [];
+    await inTransaction(async (sql) => {
+      for (let call = 0; call < 20; call++) await accounts.run(sql, async () => depths.push(enclosingFrames().length));
+    });
+    expect(Math.max(...depths)).toBe(2);
+  });
+
+  it('keeps no lock of the method that has detached it', async () => {
+    const { accounts, holders } = await start();
+    const slow = new Gate();
+    onTestFinished(slow.open);
+    let background: Promise<unknown> | undefined;
+    await accounts.run(null, async () => {
+      background = detached(() => inTransaction(slow.pass));
+      await slow.reachedBy(1);
+    });
+    expect(await holders()).toBe(0);
+    slow.open();
+    await background;
   });
 
   it('keeps the lock until its rollback', async () => {
@@ -171,6 +197,16 @@ describe('a second call in one transaction', () => {
   });
 });
 
+it("does not share the lock of a decorator's transaction with a detached call", async () => {
+  const { accounts } = await start();
+  // The second call must have its connection before the first one commits.
+  await eightTimes(() => pool.query('SELECT 1'));
+  let background: Promise<unknown> | undefined;
+  await accounts.below(() => (background = detached(() => accounts.below())));
+  await background;
+  expect(await balance()).toBe(2);
+});
+
 it('rolls back a transaction of TypeORM whose lock is lost before the commit', async () => {
   const { app, accounts } = await start();
   const lost = dataSource.transaction(async (sql) => {
@@ -220,6 +256,17 @@ it('fails in a transaction whose end it cannot see, unless the method checks a f
     }),
   );
   expect(await balance()).toBe(8);
+});
+
+it('keeps no query runner that a long method has released', async () => {
+  const { accounts } = await start();
+  const used = () => dataSource.transaction(async ({ queryRunner }) => new WeakRef(Object(queryRunner)));
+  await accounts.run(null, async () => {
+    const first = await used();
+    for (let count = 0; count < 3; count++) await used();
+    collectWholeHeap();
+    expect(first.deref() === undefined).toBe(true);
+  });
 });
 
 it('takes no JSON for a transaction', async () => {

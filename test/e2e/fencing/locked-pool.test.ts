@@ -1,5 +1,6 @@
 // @module-tag postgres
 // `@Locked` calls that keep a connection while they wait.
+import { setTimeout as delay } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { SqlRunner } from '@latchkey/sdk';
@@ -58,6 +59,24 @@ describe.each(
     expect(refusals.length).toBeLessThanOrEqual(8);
     expect(await balance()).toBe(13 - refusals.length);
   });
+});
+
+it('refuses no waiter of a slow holder for a short queue at the pool', async () => {
+  const { accounts } = await start();
+  const slow = new Gate();
+  onTestFinished(slow.open);
+  const holder = accounts.run(null, slow.pass);
+  await slow.reachedBy(1);
+  const callers = Promise.allSettled(Array.from({ length: 6 }, () => accounts.below()));
+  const busy = await Promise.all([pool.connect(), pool.connect()]);
+  await delay(2_200);
+  const queued = pool.query('SELECT 1');
+  await delay(250);
+  for (const client of busy) client.release();
+  await queued;
+  slow.open();
+  await Promise.all([holder, callers]);
+  expect(await balance()).toBe(6);
 });
 
 it('counts every deposit, in whatever order its callers take the lock and a connection', async () => {

@@ -6,8 +6,17 @@ import type { HeldEntry } from './held-entry.js';
 /** One call of a function. Only a lock's `run` has an entry, and only until the function has ended. */
 export type Frame = { readonly client: object; readonly work: Work; entry: HeldEntry | null };
 
-/** The process has a single store, because each `AsyncLocalStorage` adds to the cost of every promise. */
-const frames = new AsyncLocalStorage<readonly Frame[]>();
+const stores: AsyncLocalStorage<unknown>[] = [];
+
+/** An async context that `detached` leaves. */
+export function chainStore<Value>(): AsyncLocalStorage<Value | undefined> {
+  const store = new AsyncLocalStorage<Value | undefined>();
+  stores.push(store);
+  return store;
+}
+
+/** All clients share it, because each `AsyncLocalStorage` adds to the cost of every promise. */
+const frames = chainStore<readonly Frame[]>();
 
 /** The calls whose async context the caller has, outermost first. */
 export const enclosingFrames = (): readonly Readonly<Frame>[] => frames.getStore() ?? [];
@@ -52,5 +61,6 @@ export function callFunction<Result>(
  * The task does not re-enter the enclosing locks, and they are not considered to wait for it.
  */
 export function detached<Result>(task: () => Result): Result {
-  return frames.getStore() === undefined ? task() : frames.run([], task);
+  const store = stores.find((each) => each.getStore() !== undefined);
+  return store === undefined ? task() : store.run(undefined, detached<Result>, task);
 }

@@ -23,6 +23,8 @@ type Request = { readonly connect: (served: Served) => void; readonly served: Se
 /** How long a lock may serve none of a pool's waiters before they must make room. */
 const MAX_STALL_MS = 2_000;
 const POLL_MS = 100;
+/** A busy pool often has a short queue, which is no reason to refuse a waiter. */
+const MIN_QUEUED_POLLS = 5;
 
 class Crowd {
   /** Oldest first. */
@@ -30,6 +32,8 @@ class Crowd {
   /** The requests of holders in the pool's queue. */
   readonly #requests = new Set<Request>();
   #hasSpare = false;
+  /** How many polls in a row have found a queue at the pool. */
+  #queuedPolls = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(private readonly pool: PgPool) {}
@@ -39,7 +43,7 @@ class Crowd {
       [...this.#waiters].filter(({ names }) => names.some((name) => call.names.includes(name)));
     const waiter = { ...call, sinceMs: rivals()[0]?.sinceMs ?? performance.now() };
     this.#waiters.add(waiter);
-    this.#timer ??= setInterval(() => this.#relieve(), POLL_MS).unref();
+    this.#timer ??= setInterval(() => this.#poll(), POLL_MS).unref();
     this.#relieve();
     return (isGranted) => {
       this.#waiters.delete(waiter);
@@ -47,6 +51,7 @@ class Crowd {
       if (this.#waiters.size > 0) return;
       clearInterval(this.#timer);
       this.#timer = undefined;
+      this.#queuedPolls = 0;
     };
   }
 
@@ -65,14 +70,25 @@ class Crowd {
     this.#relieve();
   }
 
+  get #hasQueue(): boolean {
+    return this.pool.waitingCount > 0 && this.pool.idleCount === 0;
+  }
+
+  #poll(): void {
+    if (this.#hasQueue) this.#queuedPolls += 1;
+    // Behind a stuck lock, the other queries must not wait that long again each time the pool fills up.
+    else if (this.#queuedPolls < MIN_QUEUED_POLLS || ![...this.#waiters].some(isStalled)) this.#queuedPolls = 0;
+    this.#relieve();
+  }
+
   #relieve(): void {
-    const { pool } = this;
-    if (pool.waitingCount === 0 || pool.idleCount > 0) return;
+    if (!this.#hasQueue) return;
     const waiters = [...this.#waiters];
-    const half = pool.options.max / 2;
+    const half = this.pool.options.max / 2;
     const [request] = this.#requests;
     if (request && !this.#hasSpare && connectionsOf(waiters).length >= half) this.#openSpare(request);
-    const stalled = waiters.filter(({ sinceMs }) => performance.now() - sinceMs > MAX_STALL_MS);
+    if (this.#queuedPolls < MIN_QUEUED_POLLS) return;
+    const stalled = waiters.filter(isStalled);
     const surplus = connectionsOf(stalled).slice(Math.floor(half));
     for (const { connection, names, giveUp } of stalled) if (surplus.includes(connection)) giveUp(mustMakeRoom(names));
   }
@@ -101,6 +117,8 @@ class Crowd {
     }
   }
 }
+
+const isStalled = ({ sinceMs }: Waiter): boolean => performance.now() - sinceMs > MAX_STALL_MS;
 
 const connectionsOf = (waiters: readonly Waiter[]): object[] => [
   ...new Set(waiters.map(({ connection }) => connection)),

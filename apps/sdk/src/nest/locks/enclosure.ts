@@ -21,6 +21,8 @@ export class Enclosure {
   /** Its calls share its locks, so they must take turns by name themselves. */
   readonly turns: Turns = new Turns();
   readonly kept: KeptLock[] = [];
+  /** A batch job may keep thousands. */
+  readonly #keptByName = new Map<string, readonly KeptLock[]>();
   #onEnded = (): void => undefined;
   readonly ended: Promise<void> = new Promise<void>((resolve) => (this.#onEnded = resolve));
   isOpen = true;
@@ -36,8 +38,18 @@ export class Enclosure {
   /** Resolves when the lock may be released. */
   keep(kept: KeptLock): Promise<void> {
     this.kept.push(kept);
+    for (const name of kept.names) this.#keptByName.set(name, [...this.keptOf([name]), kept]);
     if (this.isOpen) listenForAbort(kept.ended, this.onLoss);
     return this.ended;
+  }
+
+  keptOf(names: readonly string[]): KeptLock[] {
+    return names.flatMap((name) => this.#keptByName.get(name) ?? []);
+  }
+
+  /** Whether an earlier call keeps the hold that has this `ended` signal. */
+  keeps(names: readonly string[], ended: AbortSignal): boolean {
+    return names.every((name) => this.keptOf([name]).some((each) => each.ended === ended));
   }
 
   /** Treats it like the loss of a lock if it is still open after that time. */

@@ -1,9 +1,9 @@
 // Any decorator or interceptor around a `@Locked` method may have a transaction that cannot be seen, so the lock outlasts them all.
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { Inject, Injectable, type CallHandler, type ExecutionContext, type NestInterceptor } from '@nestjs/common';
 import { ApplicationConfig, DiscoveryService } from '@nestjs/core';
 import { from, lastValueFrom, mergeAll, toArray, type Observable } from 'rxjs';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
+import { chainStore } from '../../locks/call-chain.js';
 import { isOutermost } from '../method-wrapper.js';
 import { Enclosure } from './enclosure.js';
 import { transactionOf, type PgTransaction } from './pg-transactions.js';
@@ -17,7 +17,7 @@ type OuterCall = {
   begun?: PgTransaction | undefined;
 };
 
-const outerCalls = new AsyncLocalStorage<readonly OuterCall[]>();
+const outerCalls = chainStore<readonly OuterCall[]>();
 
 const locksOf = (method: object): readonly object[] => Reflect.getMetadata(METHOD_LOCKS, method) ?? [];
 

@@ -50,9 +50,11 @@ export async function runOutlasting(
   const turns = Promise.all(shared.map((enclosure) => enclosure.turns.take(names)));
   // Without its turn, the call waits for the lock like any other, and gets the usual error.
   const hasTurn = shared.length === 0 || (await withTimeout(turns, Math.min(call.waitMs, MAX_TIMER_MS))) !== TIMED_OUT;
-  const kept = hasTurn ? shared.flatMap((enclosure) => enclosure.kept) : [];
-  const same = kept.filter((each) => overlaps(each.names));
-  const reported = [...inherited.flatMap((each) => (shared.includes(each) ? [] : each.kept)), ...kept];
+  const sharing = hasTurn ? shared : [];
+  const same = sharing.flatMap((enclosure) => enclosure.keptOf(names));
+  const reported = [...inherited.filter((each) => !shared.includes(each)), ...sharing].flatMap(({ kept }) =>
+    kept.slice(-MAX_REPORTED_LOCKS),
+  );
   const frames = [...new Set([...reported.slice(-MAX_REPORTED_LOCKS), ...same])].map(({ frame }) => frame);
   return new Promise((resolve, reject) => {
     const outlast: Outlast = async (lock, method) => {
@@ -62,11 +64,12 @@ export async function runOutlasting(
       const entry = frame?.entry;
       if (!frame || !entry || lock.remainingMs === 0 || lock.signal.aborted) return outcome;
       const hasCheckedFence = CHECKED_HOLDS.has(entry);
-      const { unprotected: open, fenced, isBlind } = await transactions.stillOpen(hasCheckedFence);
+      const { unprotected, fenced, isBlind } = await transactions.stillOpen(hasCheckedFence);
       // The fence's row stands in for the lock, so it has the same limit.
       for (const enclosure of fenced) enclosure.limit(entry.limitMs, () => overdue(call.label));
-      if (status === 'fulfilled' && outer?.isOpen) open.push(outer);
+      if (status === 'fulfilled' && outer?.isOpen) unprotected.push(outer);
       if (status === 'fulfilled' && isBlind && !hasCheckedFence && !isNested) throw afterRun(cannotOutlast(call.label));
+      const open = unprotected.filter((enclosure) => !enclosure.keeps(names, entry.ended));
       if (open.length === 0) return outcome;
       const ends = open.map((enclosure) =>
         enclosure.keep({

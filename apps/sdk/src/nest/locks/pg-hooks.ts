@@ -43,11 +43,17 @@ const noting = (query: Query): Query =>
     return query.apply(this, args);
   };
 
+/** Every `pool.query` comes here, and `AsyncResource.bind` takes several times as long. */
+function inThisContext(callback: Served): Served {
+  const context = new AsyncResource('LatchkeyPoolRequest');
+  return (...args) => context.runInAsyncScope(callback, undefined, ...args);
+}
+
 const favouringHolders = (connect: Connect): Connect =>
   function (callback) {
     if (!pools.has(this)) pools.add(this.on('acquire', (client) => noteBorrowed(client, this)));
     // The pool calls back in the context of whoever releases a connection, whose call would take the statements for its own.
-    const bound = callback && AsyncResource.bind(callback);
+    const bound = callback && inThisContext(callback);
     if (!isInLockedCall()) return connect.call(this, bound);
     const request = (served: Served): void => connectHolder(this, (each) => void connect.call(this, each), served);
     if (bound !== undefined) return request(bound);

@@ -1,7 +1,7 @@
 // Follows the transactions of `pg` clients. A pool's client serves another caller next, so the client alone identifies none.
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
+import { chainStore } from '../../locks/call-chain.js';
 
 /** The statements of one client until it is next idle. */
 export type PgTransaction = {
@@ -12,7 +12,7 @@ export type PgTransaction = {
 };
 
 const current = new WeakMap<SqlRunner, PgTransaction>();
-const begun = new AsyncLocalStorage<PgTransaction | undefined>();
+const begun = chainStore<PgTransaction>();
 
 /** The transaction of the statement that the client is about to send. Undefined for the native driver, which has no events. */
 export function transactionOf(client: SqlRunner): PgTransaction | undefined {

@@ -1,11 +1,10 @@
 // Finds the database transactions that a `@Locked` call runs in, and learns when they end.
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
 import { hasTransaction, isPgClient } from '../../fencing/connections.js';
 import { originalOf } from '../../fencing/lent-client.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
 import { failTransaction } from '../../fencing/transaction-state.js';
-import { enclosingFrames } from '../../locks/call-chain.js';
+import { chainStore, enclosingFrames } from '../../locks/call-chain.js';
 import { hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
 import { poolOf, type PgPool } from './crowded-pools.js';
@@ -30,7 +29,7 @@ const RUNNER_POLL_MS = 250;
 const enclosures = new WeakMap<object, Enclosure>();
 /** The enclosures of opaque transactions whose end is known. */
 const followed = new WeakSet<Enclosure>();
-const calls = new AsyncLocalStorage<readonly CallTransactions[]>();
+const calls = chainStore<readonly CallTransactions[]>();
 
 type StillOpen = {
   readonly unprotected: Enclosure[];
@@ -133,6 +132,7 @@ export class CallTransactions {
 
   /** @param fences whether the statement checks this call's fence */
   noteRunner(runner: QueryRunner, fences: boolean): void {
+    this.#forget(this.#runners, ({ isReleased }) => isReleased);
     this.#runners.add(runner);
     if (fences) this.#fenced.add(runner);
   }
@@ -140,10 +140,14 @@ export class CallTransactions {
   notePgClient(client: SqlRunner, fences: boolean): void {
     const transaction = transactionOf(client);
     if (transaction === undefined) return;
-    // A long method may run any number of them.
-    for (const used of this.#used) if (used.hasEnded) [this.#used, this.#fenced].forEach((set) => set.delete(used));
+    this.#forget(this.#used, ({ hasEnded }) => hasEnded);
     this.#used.add(transaction);
     if (fences) this.#fenced.add(transaction);
+  }
+
+  /** A long method may use any number of them. */
+  #forget<Used extends QueryRunner | PgTransaction>(all: Set<Used>, isOver: (used: Used) => boolean): void {
+    for (const used of all) if (isOver(used)) [all, this.#fenced].forEach((set) => set.delete(used));
   }
 
   #addSource(source: TransactionSource): void {
