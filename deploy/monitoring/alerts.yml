@@ -184,6 +184,14 @@ groups:
           summary: '{{ $labels.instance }} has TLS files that do not work'
           description: Run "latchkey doctor" to see why, and replace them before the node restarts.
 
+      - alert: LatchkeyTrustFileRefused
+        expr: latchkey_warning{code="TRUST_FILE_REFUSED"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has an invalid trust file'
+          description: Run "latchkey doctor" to see why, and correct it before the node restarts.
+
       - alert: LatchkeyNoAuthentication
         expr: latchkey_warning{code="NO_AUTHENTICATION"} == 1
         for: 1h

@@ -15,6 +15,7 @@ export const TESTED_ELSEWHERE: readonly (readonly [row: string, path: string, ti
   ['History: Revisions', COMPACTOR, 'is cut when a tenth too much'],
   ['History: Age', COMPACTOR, 'goes, and what is younger stays'],
   ['History: Keys and values', COMPACTOR, 'is cut by its bytes'],
+  ['Access: Logins', 'libs/state-machine/src/auth/login', 'is limited per identity, per rule and in all'],
   ['Config: Encryption keys', 'test/contracts/limits/start', '32 encryption keys'],
   ['Config: Changed files', 'test/e2e/sync/one-change', 'a folder above the limit'],
   ['Config: Exported file', 'libs/config/src/jobs/config-jobs', 'indentation makes huge'],

@@ -326,6 +326,7 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="TLS_FILES_REFUSED"}', values: 0x5 1x80 }
+      - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="TRUST_FILE_REFUSED"}', values: 0x5 1x80 }
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="NO_AUTHENTICATION"}', values: 0x5 1x80 }
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="STORE_FAILING"}', values: 0x5 1x80 }
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="SECRETS_UNREADABLE"}', values: 0x5 1x80 }
@@ -340,6 +341,14 @@ tests:
             exp_annotations:
               summary: n1 has TLS files that do not work
               description: Run "latchkey doctor" to see why, and replace them before the node restarts.
+      - { alertname: LatchkeyTrustFileRefused, eval_time: 6m, exp_alerts: [] }
+      - alertname: LatchkeyTrustFileRefused
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: latchkey-bad, instance: n1, code: TRUST_FILE_REFUSED }
+            exp_annotations:
+              summary: n1 has an invalid trust file
+              description: Run "latchkey doctor" to see why, and correct it before the node restarts.
       - { alertname: LatchkeyNoAuthentication, eval_time: 6m, exp_alerts: [] }
       - alertname: LatchkeyNoAuthentication
         eval_time: 70m

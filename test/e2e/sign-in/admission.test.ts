@@ -184,6 +184,7 @@ it('follows the file, and keeps the last rules while it is invalid', async () =>
     .toMatchObject({ identity: 'shop:pod', ttlMs: 3_600_000 });
   writeTrustFile([issuer.rule({ audience: undefined })], trustFile);
   await expect.poll(() => cluster.nodes.output('n1')).toContain('audience is required');
+  expect(await cluster.admin('GET', '/v1/status')).toMatchObject({ warnings: [{ code: 'TRUST_FILE_REFUSED' }] });
   expect((await logIn(cluster.url, jwt)).status).toBe(200);
 });
 

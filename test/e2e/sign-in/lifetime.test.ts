@@ -1,7 +1,9 @@
 // A signed-in client never notices its token's lifetime.
-import { connect, UnauthenticatedError, type Latchkey } from '@latchkey/sdk';
+import { Test } from '@nestjs/testing';
+import { connect, Latchkey, UnauthenticatedError } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { TokenInfo } from '@latchkey/contracts';
+import { LatchkeyModule } from '../../../apps/sdk/src/nest/index.js';
 import { TestIssuer, writeTrustFile } from '../../support/issuer.js';
 import { callCli } from '../../support/in-process-cli.js';
 import { SecuredCluster } from '../../support/secured-cluster.js';
@@ -121,6 +123,23 @@ it('signs in again after a revocation, and fails its calls once no rule admits i
   team = 'other';
   await revoke();
   await expect(service.client.kv.get('shop.key')).rejects.toThrow(/does not accept the claim team/);
+});
+
+it('signs a Nest application in, and fails its start if no rule admits it', async () => {
+  const start = async (team: string) => {
+    const root = LatchkeyModule.forRoot({ endpoints, idToken: () => issuer.sign({ team }), ...PATIENT_CLIENT });
+    const imports = [root, LatchkeyModule.forFeature([{ namespace: 'shop.nest' }])];
+    return (await Test.createTestingModule({ imports }).compile()).init();
+  };
+  const app = await start('shop');
+  onTestFinished(() => app.close());
+  expect(
+    await app
+      .get(Latchkey)
+      .lock('shop.nest')
+      .run(() => 'ran'),
+  ).toBe('ran');
+  await expect(start('other')).rejects.toThrow(/does not accept the claim team/);
 });
 
 it('says why connect cannot sign in', async () => {

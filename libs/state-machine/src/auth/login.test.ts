@@ -5,7 +5,7 @@ import type { StateMachine } from '../state-machine.js';
 import { put } from '../test-support/commands.js';
 import { restored, rowsOf } from '../test-support/row-store.js';
 import { Cluster, issue, login, revokeToken, role } from '../test-support/secured-machine.js';
-import { MAX_CREDENTIALS, MAX_LOGINS_PER_IDENTITY, MAX_LOGINS_PER_RULE } from './command-types.js';
+import { MAX_LOGINS, MAX_LOGINS_PER_IDENTITY, MAX_LOGINS_PER_RULE } from './command-types.js';
 
 const EXTEND = { isExtension: true };
 
@@ -71,7 +71,7 @@ describe('a login', () => {
     ]);
   });
 
-  it('is limited per identity and rule, and takes no room from administrators', () => {
+  it('is limited per identity, per rule and in all, and takes no room from administrators', () => {
     const cluster = new Cluster().enable();
     const attempt = (identity: string): string => cluster.as('admin', login(`new ${identity}`, { identity }));
     fill(cluster, 'ci:a', 1_000);
@@ -79,7 +79,8 @@ describe('a login', () => {
     fill(cluster, 'ci:b', 1_000);
     expect(cluster.state.auth.logins.all.size).toBe(MAX_LOGINS_PER_RULE);
     expect([attempt('ci:c'), attempt('pods:a')]).toEqual(['AUTH_FULL', 'ok']);
-    expect(cluster.state.auth.logins.all.size).toBeGreaterThan(MAX_CREDENTIALS);
+    for (let rule = 0; cluster.state.auth.logins.all.size < MAX_LOGINS; rule += 1) fill(cluster, `r${rule}:a`, 1_000);
+    expect([cluster.state.auth.logins.all.size, attempt('other:a')]).toEqual([MAX_LOGINS, 'AUTH_FULL']);
     expect(cluster.as('admin', issue('operator', { roles: [] }))).toBe('ok');
     expect(cluster.state.auth.audit.entries().at(-1)).toMatchObject({ id: 1, action: 'role.create' });
   });

@@ -29,7 +29,7 @@ export async function fetchFromIssuer(issuer: Issuer, target: string, options: F
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     (url.protocol === 'https:' ? httpsRequest : httpRequest)(
       url,
-      { method: options.method, headers, ca, signal, agent: false },
+      { method: options.method, headers, ca, signal },
       resolve,
     )
       .on('error', (error) =>

@@ -21,6 +21,7 @@ it('reads every value as it is written, and files relative to the trust file', (
       ],
     },
   ]);
+  expect(parseTrustRules(`# Rules\r${text}`, 'trust.yaml')).toHaveLength(1);
   expect(parseTrustRules('# No rules yet.\n', 'trust.yaml')).toEqual([]);
 });
 

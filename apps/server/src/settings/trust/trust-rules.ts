@@ -43,7 +43,7 @@ export const isSafeUrl = ({ protocol, hostname }: URL): boolean =>
 /** @param path of the file; the files that it names are relative to it @throws Error naming the rule and its fault */
 export function parseTrustRules(text: string, path: string): readonly TrustRule[] {
   // Every scalar is text, so an id such as 0123 or 1e5 needs no quotes.
-  const document = parseDocument(text, { schema: 'failsafe', stringKeys: true });
+  const document = parseDocument(text.replaceAll(/\r\n?/g, '\n'), { schema: 'failsafe', stringKeys: true });
   const [fault] = [...document.errors, ...document.warnings];
   if (fault !== undefined) throw new Error(fault.message.replace(/:?\n.*/s, ''));
   const entries: unknown = document.toJS() || [];
@@ -73,7 +73,7 @@ function ruleOf(entry: unknown, folder: string): TrustRule {
     throw new Error(`${field} ${value === undefined ? 'is required' : 'must be one text that is not empty'}`);
   };
   const file = (field: string): string | undefined => (field in entry ? resolve(folder, text(field)) : undefined);
-  const [name, url, dashboard] = [text('name'), text('issuer'), text('dashboard', 'false')];
+  const [name, url, dashboard] = [text('name'), text('issuer'), text('dashboard', 'false').toLowerCase()];
   if (!/^\w[\w.-]{0,39}$/.test(name)) throw new Error('name must be 1 to 40 letters, digits or _ . -');
   if (!URL.canParse(url) || !isSafeUrl(new URL(url)) || /[?#@\s]/.test(url))
     throw new Error('issuer must be an https:// URL, or http:// on loopback, without a user or a query');

@@ -12,6 +12,8 @@ const MAX_FILE_BYTES = 1024 * 1024;
 export class Trust {
   rules: readonly TrustRule[] = [];
   issuers: ReadonlyMap<string, IssuerKeys> = new Map();
+  /** Includes former issuers, so that a file that was read while half written costs no keys. */
+  private readonly known = new Map<string, IssuerKeys>();
   private text: string | null = null;
   private problem: string | null = null;
   private timer: NodeJS.Timeout | undefined;
@@ -79,11 +81,12 @@ export class Trust {
   }
 
   private use(rules: readonly TrustRule[]): void {
-    const keysOf = ({ issuer }: TrustRule): [string, IssuerKeys] => [
-      issuer.url,
-      Object.assign(this.issuers.get(issuer.url) ?? new IssuerKeys(issuer, this.logger), { issuer }),
-    ];
-    this.issuers = new Map(rules.map(keysOf));
-    this.rules = rules;
+    const issuers = new Map<string, IssuerKeys>();
+    for (const { issuer } of rules) {
+      const keys = this.known.get(issuer.url) ?? new IssuerKeys(issuer, this.logger);
+      keys.issuer = issuer;
+      for (const map of [this.known, issuers]) map.set(issuer.url, keys);
+    }
+    [this.rules, this.issuers] = [rules, issuers];
   }
 }
