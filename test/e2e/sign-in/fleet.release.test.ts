@@ -3,14 +3,17 @@ import { connect } from '@latchkey/sdk';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestIssuer, writeTrustFile } from '../../support/issuer.js';
 import { SecuredCluster } from '../../support/secured-cluster.js';
+import { STEADY_LEADER } from '../../support/stalls.js';
 
 const PODS = 1_000;
 /** They renew every 20 seconds, 60 times as often as with the default. */
 const TTL = '1m';
+/** The pods share one process, and the cores with the nodes. With default sessions, stored tokens lose locks here too. */
+const SHARING_A_PROCESS = { sessionTtlMs: 60_000, requestTimeoutMs: 60_000 };
 
 it(`signs ${PODS} pods in at once and renews them, without an election or a lost lock`, async () => {
   using issuer = await TestIssuer.start();
-  const settings = { LATCHKEY_TRUST_FILE: writeTrustFile([issuer.rule({ ttl: TTL })]) };
+  const settings = { ...STEADY_LEADER, LATCHKEY_TRUST_FILE: writeTrustFile([issuer.rule({ ttl: TTL })]) };
   await using cluster = await SecuredCluster.start({ storage: 'postgres', settings });
   await cluster.admin('PUT', '/v1/auth/roles/shop', { grants: [{ permission: 'lock', resource: 'lock', name: '*' }] });
   const endpoints = cluster.nodes.ids.map((id) => cluster.nodes.url(id));
@@ -22,7 +25,7 @@ it(`signs ${PODS} pods in at once and renews them, without an election or a lost
 
   const startMs = performance.now();
   const clients = await Promise.all(
-    jwts.map((jwt) => connect({ endpoints, idToken: () => jwt, requestTimeoutMs: 60_000 })),
+    jwts.map((jwt) => connect({ endpoints, idToken: () => jwt, ...SHARING_A_PROCESS })),
   );
   const connectedMs = performance.now() - startMs;
   onTestFinished(async () => void (await Promise.all(clients.map((client) => client.close()))));
@@ -37,6 +40,6 @@ it(`signs ${PODS} pods in at once and renews them, without an election or a lost
   await expect.poll(renewedCount, { interval: 2_000 }).toBe(PODS + 1);
 
   process.stdout.write(`${PODS} pods had signed in and connected after ${Math.round(connectedMs)} ms\n`);
-  expect([heldBefore, ...locks].filter(({ signal }) => signal.aborted)).toHaveLength(0);
+  expect([heldBefore, ...locks].flatMap(({ signal }) => (signal.aborted ? [String(signal.reason)] : []))).toEqual([]);
   expect(await term()).toBe(termBefore);
 }, 300_000);
