@@ -39,8 +39,10 @@ export function* slippedKeys(
     const replies = poll.accepting.filter(({ reader }) => reader.prefixes.includes(prefix));
     const unread = new Set(Array.from(values).flatMap(([name, value]) => (value === null ? [] : name)));
     for (const view of own) for (const name of namesOf(values).within(view)) unread.delete(name);
+    const dropsWithin = (path: string): boolean =>
+      [...namesOf(values).within({ path, isLayered: false })].some((name) => values.get(name) === null);
     const isKnown = (key: string): boolean =>
-      values.has(bytesOfText(key)) && (scene.isSync || values.get(bytesOfText(key)) !== null);
+      (values.get(bytesOfText(key)) ?? null) !== null || (scene.isSync && dropsWithin(bytesOfText(key)));
     // A reader without a validator keeps every key, so the stored values must tell what it uses.
     for (const [name, value] of values) {
       const meant = respelledKey(name);
