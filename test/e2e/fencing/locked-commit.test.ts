@@ -207,6 +207,20 @@ it("does not share the lock of a decorator's transaction with a detached call", 
   expect(await balance()).toBe(2);
 });
 
+it.each([2, 3])('does not share that lock with a task that calls the method before the commit (%i)', async (turns) => {
+  const { accounts } = await start();
+  await eightTimes(() => pool.query('SELECT 1'));
+  let again: Promise<unknown> | undefined;
+  const callAgain = async (): Promise<void> => {
+    // These take turns with the method's two statements, and the pause before the commit comes next.
+    for (let count = 0; count < turns; count++) await current().query('SELECT');
+    await accounts.below();
+  };
+  await accounts.below(() => (again = callAgain()));
+  await again;
+  expect(await balance()).toBe(2);
+});
+
 it('rolls back a transaction of TypeORM whose lock is lost before the commit', async () => {
   const { app, accounts } = await start();
   const lost = dataSource.transaction(async (sql) => {

@@ -22,8 +22,15 @@ const outerCalls = chainStore<readonly OuterCall[]>();
 const locksOf = (method: object): readonly object[] => Reflect.getMetadata(METHOD_LOCKS, method) ?? [];
 
 /** The decorators and interceptors around this call of the method that `wrapper` locks. */
-export const outerEnclosure = (wrapper: object): Enclosure | undefined =>
-  outerCalls.getStore()?.find(({ locks, enclosure }) => enclosure.isOpen && locks.includes(wrapper))?.enclosure;
+export function outerEnclosure(wrapper: object): Enclosure | undefined {
+  const calls = outerCalls.getStore()?.filter(({ locks, enclosure }) => enclosure.isOpen && locks.includes(wrapper));
+  const own = calls?.at(-1);
+  // A task of the method can call it again between its end and the commit. That call has a transaction of its own.
+  const isAfterwards = calls?.some(
+    (each) => each !== own && each.locks === own?.locks && each.enclosure.kept.length > 0,
+  );
+  return (isAfterwards === true ? own : calls?.[0])?.enclosure;
+}
 
 export function noteOuterBegin(client: SqlRunner): void {
   for (const call of outerCalls.getStore() ?? []) if (call.begun?.isOpen !== true) call.begun = transactionOf(client);
@@ -64,7 +71,8 @@ export function outlastDecorators(wrapper: object, target: object, key: string |
   void Promise.resolve().then(() => {
     const outer: ((...args: unknown[]) => unknown) | undefined = Object.getOwnPropertyDescriptor(target, key)?.value;
     if (outer === undefined || isOutermost(wrapper, target, key)) return;
-    const value = new Proxy(outer, { apply: (_, self, args) => enclose([wrapper], () => outer.apply(self, args)) });
+    const locks = [wrapper];
+    const value = new Proxy(outer, { apply: (_, self, args) => enclose(locks, () => outer.apply(self, args)) });
     for (const name of Reflect.getMetadataKeys(outer))
       Reflect.defineMetadata(name, Reflect.getMetadata(name, outer), value);
     Reflect.defineMetadata(METHOD_LOCKS, [...locksOf(outer), wrapper], value);
