@@ -30,12 +30,7 @@ describe('reading a client’s frame', () => {
     );
   });
 
-  it('takes short texts apart that begin and end alike and are as long', () => {
-    const texts = ['range', 'rinse', 'räne', 'range', '', 'r', '\u0012', '', 'räne', 'rinse'];
-    expect(decodeFrame(packr.pack(texts))).toEqual(texts);
-  });
-
-  it('does not take bytes that are no UTF-8 for a text that it has read before', () => {
+  it('does not take bytes that are no UTF-8 for a text', () => {
     expect(decodeFrame(packr.pack('aäa'))).toBe('aäa');
     expect(() => decodeFrame(Buffer.of(0xa4, ...Buffer.from('aäaa', 'latin1')))).toThrow(MalformedFrame);
   });

@@ -30,14 +30,6 @@ export function decodeFrame(frame: Buffer, maxParts: number = Infinity): unknown
 
 /** The most items that are allocated for a list before they have been read. */
 const MAX_RESERVED_ITEMS = 16;
-/** The longest text that is cached. No field of the wire has a longer name. */
-const MAX_REPEATED_LENGTH = 16;
-/**
- * A cache of short texts, with one slot for each length, first character and last character. The last character keeps
- * `lease` and `locks`, which arrive in turn, from evicting each other. Most texts are names of fields and operations,
- * and comparing one takes a tenth of the time of making a string.
- */
-const repeatedTexts: (string | undefined)[] = Array.from({ length: (MAX_REPEATED_LENGTH + 1) << 8 });
 
 export class FrameReader {
   position = 0;
@@ -158,32 +150,12 @@ export class FrameReader {
 
   private text(length: number): string {
     const start = this.advance(length);
-    if (length === 0 || length > MAX_REPEATED_LENGTH) return this.textAt(start, length);
-    const first = this.frame[start] ?? 0;
-    const last = this.frame[start + length - 1] ?? 0;
-    const place = (length << 8) | ((first & 0x1f) << 3) | (last & 0x07);
-    const repeated = repeatedTexts[place];
-    if (repeated !== undefined && this.holdsAt(start, repeated)) return repeated;
-    const text = this.textAt(start, length);
-    // Only ASCII can be compared with its bytes.
-    if (text.length === length) repeatedTexts[place] = text;
-    return text;
-  }
-
-  private textAt(start: number, length: number): string {
     // Latin-1 gives one character for each byte, which is right for ASCII. Anything else is decoded again as UTF-8.
     const text = this.frame.toString('latin1', start, start + length);
     if (ASCII.test(text)) return text;
     const bytes = this.frame.subarray(start, start + length);
     if (!isUtf8(bytes)) throw new MalformedFrame('text that is not UTF-8');
     return bytes.toString('utf8');
-  }
-
-  private holdsAt(start: number, text: string): boolean {
-    for (let index = 0; index < text.length; index += 1) {
-      if (this.frame[start + index] !== text.charCodeAt(index)) return false;
-    }
-    return true;
   }
 
   private bytes(length: number): Buffer {
