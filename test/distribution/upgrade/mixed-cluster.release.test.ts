@@ -10,7 +10,8 @@ import { httpCall } from '../compatibility/http-call.js';
 import { RELEASE } from './released-build.js';
 import { lead } from './rolling/steps.js';
 
-const BODIES = [null, '', 'null', '{}', '{"ttlMs":1000}', '[]', '3', '"text"', 'a=b'];
+/** Only 1.0.0 accepts `null`, a list or a number, as the changelog says. */
+const BODIES = [null, '', '{}', '{"ttlMs":1000}', '"text"', 'a=b'];
 
 let cluster: ServerCluster;
 beforeAll(async () => {
@@ -40,7 +41,7 @@ it.each(['n1', 'n2'])('both builds accept the same keepalives while %s leads', a
     const statuses = () =>
       Promise.all(BODIES.map(async (body) => (await fetch(url + path, { method: 'PUT', body })).status));
     // A follower may not have heard of the new leader yet.
-    await expect.poll(statuses).toEqual([200, 200, 200, 200, 400, 200, 200, 400, 400]);
+    await expect.poll(statuses).toEqual([200, 200, 200, 400, 400, 400]);
     expect((await httpCall(url, { method: 'PUT', path, body: { holding: [1] } })).body).toMatchObject({ lost: [1] });
   }
 });
