@@ -38,7 +38,7 @@ existingSecret: ''
 auth:
   # Once a cluster has had authentication, it cannot be turned off.
   enabled: true
-  # The rules of the trust file, by which callers sign in with a JWT. A change restarts no node.
+  # The rules of the trust file, by which callers sign in with a JWT. Quote numbers. A change restarts no node.
   # For this cluster's own issuer, a rule can name /etc/latchkey/kubernetes/ca.crt and /etc/latchkey/kubernetes/token.
   trust: []
 

@@ -18,6 +18,14 @@ it.each([{}, { ...PLAIN, storage: { type: 'embedded' } }])('passes helm lint wit
   expect(await helm(['lint', '--strict', CHART], values)).toContain('0 chart(s) failed');
 });
 
+it('refuses a number in a trust rule, and passes digits in quotes on', async () => {
+  const rule = { name: 'ci', issuer: 'https://127.0.0.1:3000', audience: 'a', roles: ['shop'] };
+  const install = (claims: object) => render({ ...PLAIN, auth: { ...PLAIN.auth, trust: [{ ...rule, claims }] } });
+  for (const claims of [{ id: 5349 }, { pod: { id: ['a"', 1.1] } }])
+    await expect(install(claims)).rejects.toThrow(/auth\.trust\[0\] \(ci\) has a number.*put it in quotes/);
+  expect(JSON.stringify(await install({ id: '012345', text: '"1\\', ok: true }))).toContain('012345');
+});
+
 it('generates no keys under helm template, and opens the port only if told to', async () => {
   const release = await render(PLAIN);
   expect(release.map(({ metadata }) => metadata.name)).not.toContain('latchkey-secrets');
