@@ -5,6 +5,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
 // @ts-expect-error -- it has no declarations
 import { Provider } from 'oidc-provider';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -104,6 +105,17 @@ it('signs a person in under any host name and prefix, and gives the CLI a token 
     { identity, action: 'config.change' },
     { identity, action: 'login' },
   ]);
+});
+
+it('offers "Sign in" only once it leads to the issuer', async () => {
+  provider = providerFor(`${cluster.url}/ui/`);
+  const ui = await Dashboard.open(`${cluster.url}/ui/`);
+  ui.allowOrigin(issuer);
+  await ui.page.route('**/v1/auth/login', (route) => delay(1_000).then(() => route.continue()));
+  await ui.page.reload();
+  await ui.button('Sign in').click();
+  await ui.field('Account').waitFor();
+  expect(ui.page.url()).toContain(issuer);
 });
 
 it('tells a person in no group why the sign-in is refused', async () => {

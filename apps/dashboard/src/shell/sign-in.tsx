@@ -24,6 +24,8 @@ export function SignIn({ refusal }: { readonly refusal: string | null }): ReactN
     queryFn: () => request<LoginOptions>('auth/login'),
     refetchInterval: false,
   });
+  // Until the node has answered, it is unknown what "Sign in" must do.
+  if (!options.isFetched) return null;
   const hasIssuer = options.data?.dashboard === true;
   const submit = (event: SyntheticEvent): void => {
     event.preventDefault();
