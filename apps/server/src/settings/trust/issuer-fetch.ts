@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { Agent, EnvHttpProxyAgent, request } from 'undici';
 import { decodeText } from '@latchkey/text';
 import { isSafeUrl, type Issuer } from './trust-rules.js';
 
@@ -11,7 +10,7 @@ type FetchOptions = { readonly method?: string; readonly headers?: Record<string
 
 export const readTrimmed = async (path: string): Promise<string> => decodeText(await readFile(path)).trim();
 
-/** Fetches a URL of the issuer, and follows no redirect. Node's own `fetch` has no option for a CA. */
+/** Fetches a URL of the issuer, and follows no redirect. Node's own `fetch` has no option for a CA or a proxy. */
 export async function fetchFromIssuer(issuer: Issuer, target: string, options: FetchOptions = {}): Promise<Response> {
   const [url, own] = [new URL(target), new URL(issuer.url)];
   if (!isSafeUrl(url) || (own.protocol === 'https:' && url.protocol !== 'https:'))
@@ -25,27 +24,24 @@ export async function fetchFromIssuer(issuer: Issuer, target: string, options: F
     ...(bearerFile !== undefined && { authorization: `Bearer ${await readTrimmed(bearerFile)}` }),
     ...options.headers,
   };
+  // Plain HTTP is safe only on loopback, so it never goes through a proxy.
+  const dispatcher = url.protocol === 'https:' ? new EnvHttpProxyAgent({ connect: { ca } }) : new Agent();
   const signal = AbortSignal.timeout(FETCH_TIMEOUT_MS);
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    (url.protocol === 'https:' ? httpsRequest : httpRequest)(
-      url,
-      { method: options.method, headers, ca, signal },
-      resolve,
-    )
-      .on('error', (error) =>
-        reject(
-          signal.aborted
-            ? new Error(`no response within ${FETCH_TIMEOUT_MS} ms`)
-            : (Object(error).errors?.[0] ?? error),
-        ),
-      )
-      .end(options.body instanceof URLSearchParams ? options.body.toString() : undefined);
-  });
-  let body = Buffer.alloc(0);
-  for await (const chunk of response) {
-    body = Buffer.concat([body, chunk]);
-    if (body.length > MAX_RESPONSE_BYTES) throw new Error(`the response is larger than ${MAX_RESPONSE_BYTES} bytes`);
+  // As an option, the signal would not end a request that is still connecting.
+  signal.addEventListener('abort', () => void dispatcher.destroy());
+  try {
+    const sent = options.body instanceof URLSearchParams ? options.body.toString() : null;
+    const response = await request(url, { dispatcher, method: options.method ?? 'GET', headers, body: sent });
+    let body = Buffer.alloc(0);
+    for await (const chunk of response.body) {
+      body = Buffer.concat([body, chunk]);
+      if (body.length > MAX_RESPONSE_BYTES) throw new Error(`the response is larger than ${MAX_RESPONSE_BYTES} bytes`);
+    }
+    const received = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
+    return new Response(body, { status: response.statusCode, headers: received });
+  } catch (error) {
+    throw signal.aborted ? new Error(`no response within ${FETCH_TIMEOUT_MS} ms`) : (Object(error).errors?.[0] ?? error);
+  } finally {
+    await dispatcher.destroy();
   }
-  const received = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
-  return new Response(body, { status: response.statusCode ?? 0, headers: received });
 }
