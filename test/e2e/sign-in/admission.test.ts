@@ -195,6 +195,7 @@ it('names the failed check, and quotes nothing of a rule', async () => {
   expect(await reason({ team: 'other' })).toContain('rule shop does not accept the claim team, which is "other"');
   expect(await reason({ aud: 'other' })).toBe(`sign-in refused: no rule accepts the JWT's audience, which is "other"`);
   expect(await reason({ sub: 'x'.repeat(200) })).toContain('set its identityClaim');
+  expect(await reason({ sub: 2 ** 53 })).toContain('set its identityClaim');
   expect(await reason({ sub: 'a\nb' })).toContain('control characters');
   expect(await reason({ team: 'lost' })).toContain('a role that does not exist: lost');
   for (const jwt of ['', 'a.b.c', 'x'.repeat(10_000)]) expect((await logIn(cluster.url, jwt)).status).toBe(401);

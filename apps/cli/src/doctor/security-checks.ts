@@ -33,12 +33,17 @@ export function checkSecrets(evidence: Evidence): Finding[] {
   ];
 }
 
-export function checkAccess({ nodes }: Evidence): Finding[] {
-  const open = nodes
+export function checkAccess(evidence: Evidence): Finding[] {
+  const issuers = findingsOfWarnings(evidence, ['ISSUER_UNREACHABLE'], {
+    severity: 'warning',
+    action: "Check the issuer, its rule's caFile and bearerFile, and the node's HTTPS_PROXY and NO_PROXY.",
+  });
+  const open = evidence.nodes
     .filter(({ status }) => status.warnings?.some(({ code }) => code === 'NO_AUTHENTICATION') === true)
     .map(({ status }) => status.nodeId);
-  if (open.length === 0) return [];
+  if (open.length === 0) return issuers;
   return [
+    ...issuers,
     warning(
       open,
       `authentication is off, and anyone who can reach ${open.join(', ')} over the network has full access`,

@@ -34,6 +34,7 @@ export class SignIn {
   /** Why the last attempt failed. With `retry: 'never'`, only an operator can repair it. */
   failure: ErrorBody | null = null;
   #token: string | undefined;
+  #identity: string | undefined;
   #ttlMs = Infinity;
   #failureCount = 0;
   /** Set between a success and the next renewal. */
@@ -82,7 +83,11 @@ export class SignIn {
     const isNew = !this.isReady || (login !== undefined && login.token !== this.#token);
     [this.isReady, this.#isResting, this.failure, this.#failureCount] = [true, true, null, 0];
     if (login !== undefined) {
-      [this.#token, this.#ttlMs] = [login.token, login.ttlMs];
+      if (this.#identity !== undefined && this.#identity !== login.identity) {
+        const change = `from ${JSON.stringify(this.#identity)} to ${JSON.stringify(login.identity)}`;
+        warnOnce('LATCHKEY_SIGN_IN', `Latchkey's identity has changed ${change}, so the client loses its locks`);
+      }
+      [this.#token, this.#identity, this.#ttlMs] = [login.token, login.identity, login.ttlMs];
       // The jitter spreads the renewals of replicas that started together.
       this.#runAfter((login.ttlMs / 3) * (1 - random() / 5));
     }

@@ -2,6 +2,7 @@ import type { Login } from '@latchkey/contracts';
 import {
   BEHAVIOURS,
   CLUSTER_IDENTITY,
+  MAX_ISSUER_KEYS_BYTES,
   MAX_LOGINS,
   MAX_LOGINS_PER_IDENTITY,
   MAX_LOGINS_PER_RULE,
@@ -13,7 +14,7 @@ import type { Proposer } from '../cluster/log/proposer.js';
 import type { RandomSource } from '../ports/random.js';
 import { bodyOf } from '../wire/failures.js';
 import type { ClusterVersion } from '../cluster/upgrade/cluster-version.js';
-import { bytesOfText } from '../wire/key-text.js';
+import { bytesOfText, textOfBytes } from '../wire/key-text.js';
 import { errorBodyOfRefusal, WireError, wireError } from '../wire/wire-error.js';
 import { newToken, principalOf } from './principal.js';
 import { wireToken } from './wire-shapes.js';
@@ -24,6 +25,20 @@ const MAX_WAITING_LOGINS = 2_000;
 
 /** What a rule gives to a JWT that it admits. */
 export type LoginTerms = { readonly identity: string; readonly roles: readonly string[]; readonly ttlMs: number };
+
+/** A JWT that at least one rule admits. */
+export type Admission = {
+  /** The terms of each rule that admits it, in the order of the rules. */
+  readonly terms: readonly [LoginTerms, ...LoginTerms[]];
+  /** A short ASCII name of its issuer. */
+  readonly issuer: string;
+  /** The public keys that this node has fetched from the issuer, or empty. */
+  readonly issuerKeys: string;
+  /** Whether an identity has the prefix of any rule. */
+  readonly hasRule: (identity: string) => boolean;
+};
+
+const claimOf = (identity: string): string => identity.slice(identity.indexOf(':'));
 
 type LoginParts = {
   readonly reader: Pick<StateReader, 'auth'>;
@@ -39,27 +54,48 @@ export class Logins {
 
   constructor(private readonly parts: LoginParts) {}
 
-  /**
-   * @param admitted the terms of each rule that admits the JWT. A new token gets the first, and a token keeps its own, so
-   * that a rule which is added in front does not take a running client's leases
-   * @param extended the token to extend
-   * @throws WireError
-   */
-  async login(admitted: readonly [LoginTerms, ...LoginTerms[]], extended?: string): Promise<Login> {
+  /** @param extended the token to extend @throws WireError */
+  async login(admission: Admission, extended?: string): Promise<Login> {
     const { reader, version, random } = this.parts;
     await version.require('signing in', BEHAVIOURS.release2);
     const token = extended ?? newToken(random);
     const { credential } = principalOf({ token });
-    const own = reader.auth.logins.all.get(credential)?.identity;
-    const terms = admitted.find(({ identity }) => bytesOfText(identity) === own) ?? admitted[0];
+    const terms = this.termsFor(credential, admission);
     const { identity, roles, ttlMs } = terms;
     const isExtension = extended !== undefined;
-    const command = { isExtension, credential, identity: bytesOfText(identity), roles, ttlMs };
+    const { issuer } = admission;
+    const fetched = bytesOfText(admission.issuerKeys);
+    // Keys that are too large must still replace the stored ones, which the issuer may have withdrawn.
+    const keys = fetched.length > MAX_ISSUER_KEYS_BYTES ? '[]' : fetched;
+    const issuerKeys = keys === reader.auth.keysOf(issuer) ? '' : keys;
+    const command = { isExtension, credential, identity: bytesOfText(identity), issuer, issuerKeys, roles, ttlMs };
     const refusal = await this.propose({ type: 'authLogin', ...command });
     if (refusal !== null) throw this.explained(refusal, terms, isExtension);
     const stored = reader.auth.logins.all.get(credential);
     if (stored === undefined) throw wireError('UNAVAILABLE', 'the token was revoked during the login; retry');
     return { token, ...wireToken(credential, stored), ttlMs };
+  }
+
+  /** The keys of an issuer as of its last login, if the token is one of its logins. */
+  storedKeys(token: string, issuer: string): string | undefined {
+    const { auth } = this.parts.reader;
+    const own = auth.logins.all.get(principalOf({ token }).credential)?.identity;
+    const keys = own !== undefined && auth.issuerOf(own) === issuer ? auth.keysOf(issuer) : undefined;
+    return keys && textOfBytes(keys);
+  }
+
+  /**
+   * A new token gets the first terms. A token keeps its identity, which owns its client's leases: also if a rule is added
+   * in front, and if its rule is gone, as after a renaming, but another admits the same caller of the same issuer.
+   */
+  private termsFor(credential: string, { terms, issuer, hasRule }: Admission): LoginTerms {
+    const { auth } = this.parts.reader;
+    const stored = auth.logins.all.get(credential);
+    if (stored === undefined) return terms[0];
+    const own = textOfBytes(stored.identity);
+    const isOrphan = !hasRule(own) && auth.issuerOf(stored.identity) === issuer;
+    const kept = terms.find(({ identity }) => (isOrphan ? claimOf(identity) === claimOf(own) : identity === own));
+    return kept === undefined ? terms[0] : { ...kept, identity: own };
   }
 
   /** Extensions go first, so that new logins cannot make a running client lose its token. */
@@ -94,7 +130,7 @@ export class Logins {
     if (refusal.code === 'AUTH_FULL')
       return wireError(
         'TOO_MANY',
-        `no room for another login of ${name}: the limit is ${MAX_LOGINS_PER_IDENTITY} per identity, ${MAX_LOGINS_PER_RULE} per rule and ${MAX_LOGINS} in all; reuse tokens, or shorten the rule's ttl`,
+        `no room for another login of ${name}: the limit is ${MAX_LOGINS_PER_RULE} per rule, ${MAX_LOGINS} in all, and ${MAX_LOGINS_PER_IDENTITY} per identity, or fewer as those fill up; reuse tokens, or shorten the rule's ttl`,
         { limit: 'logins' },
       );
     if (refusal.code === 'AUTH_EXISTS')

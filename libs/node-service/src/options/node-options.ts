@@ -57,8 +57,8 @@ export type NodeOptions = {
   readonly listensBeyondLoopback?: boolean;
   /** The node serves no client while its cluster has no authentication. Default: false. */
   readonly requiresAuth?: boolean;
-  /** The rules for signing in. `problems` says why their file was not loaded. */
-  readonly trust?: { problems(): readonly string[] };
+  /** The rules for signing in. `problems` says why their file was not loaded, and `issuerProblems` why keys were not. */
+  readonly trust?: { problems(): readonly string[]; issuerProblems(): readonly string[] };
   /** The certificates of the ports that use TLS. `expiring` describes each one that expires soon. Default: none. */
   readonly certificates?: readonly { expiring(): readonly string[]; refused?(): readonly string[] }[];
   /** Describes each file that a setting was read from, and that a restart could not use. Default: none. */

@@ -1,7 +1,14 @@
 import type { ByteSink } from '../codec/byte-sink.js';
 import type { ByteSource } from '../codec/byte-source.js';
 import { decodeChoice, decodeList } from '../codec/fields.js';
-import { PERMISSIONS, RESOURCES, type AuditNote, type StoredCredential, type StoredGrant } from './command-types.js';
+import {
+  MAX_ISSUER_KEYS_BYTES,
+  PERMISSIONS,
+  RESOURCES,
+  type AuditNote,
+  type StoredCredential,
+  type StoredGrant,
+} from './command-types.js';
 
 export const MAX_AUTH_TEXT_BYTES = 1_024;
 const TEXT_LENGTH = { minLength: 0, maxLength: MAX_AUTH_TEXT_BYTES };
@@ -15,6 +22,12 @@ export type Codec<Value> = {
 export const TEXT: Codec<string> = {
   encode: (sink, text) => sink.text(text),
   decode: (source) => source.text(TEXT_LENGTH),
+};
+
+/** Has room for an issuer's keys. */
+export const LONG_TEXT: Codec<string> = {
+  encode: TEXT.encode,
+  decode: (source) => source.text({ minLength: 0, maxLength: MAX_ISSUER_KEYS_BYTES }),
 };
 
 const oneOf = <Value>(values: readonly Value[]): Codec<Value> => ({

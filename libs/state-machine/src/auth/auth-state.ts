@@ -1,9 +1,9 @@
 import type { LeaseId } from '../ids.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
 import { AuditLog } from './audit-log.js';
-import { CREDENTIAL, GRANTS, TEXT } from './auth-codec.js';
+import { CREDENTIAL, GRANTS, LONG_TEXT, TEXT } from './auth-codec.js';
 import { ADMIN_ROLE, CLUSTER_IDENTITY, type StoredCredential, type StoredGrant } from './command-types.js';
-import { LoginTable } from './login-table.js';
+import { LoginTable, ruleOfLogin } from './login-table.js';
 import { Permissions } from './permissions.js';
 import { RowTable } from './row-table.js';
 
@@ -12,7 +12,17 @@ export type Actor = StoredCredential & { readonly credential: string; readonly p
 
 export type AuthReader = Pick<
   AuthState,
-  'isEnabled' | 'changeCount' | 'actor' | 'grantsOf' | 'leaseOwner' | 'leaseCountOf' | 'isSpent' | 'actorsOf' | 'stored'
+  | 'isEnabled'
+  | 'changeCount'
+  | 'actor'
+  | 'grantsOf'
+  | 'leaseOwner'
+  | 'leaseCountOf'
+  | 'isSpent'
+  | 'actorsOf'
+  | 'stored'
+  | 'issuerOf'
+  | 'keysOf'
 > & {
   readonly credentials: Pick<RowTable<StoredCredential>, 'all'>;
   readonly logins: Pick<LoginTable, 'all'>;
@@ -36,8 +46,8 @@ export class AuthState {
   readonly logins = new LoginTable();
   readonly roles = new RowTable(SECTIONS.roles, GRANTS);
   readonly audit = new AuditLog();
-  /** A set of flags: `enabled`, and one for each bootstrap or recovery token that has been used. */
-  readonly #marks = new RowTable(SECTIONS.authMarks, TEXT);
+  /** The flag `enabled`, one for each bootstrap or recovery token that has been used, and what `setIssuer` stores. */
+  readonly #marks = new RowTable(SECTIONS.authMarks, LONG_TEXT);
   readonly #leaseOwners = new RowTable(SECTIONS.leaseOwners, TEXT);
   readonly #leaseCounts = new Map<string, number>();
   readonly #actors = new Map<string, Actor>();
@@ -87,6 +97,20 @@ export class AuthState {
     if (stored === null) this.logins.delete(credential);
     else this.logins.set(credential, stored);
     this.#actors.delete(credential);
+  }
+
+  /** Remembers the issuer of a login's rule, and that issuer's keys unless they are empty. */
+  setIssuer(identity: string, issuer: string, keys: string): void {
+    if (this.issuerOf(identity) !== issuer) this.#marks.set(`issuer:${ruleOfLogin(identity)}`, issuer);
+    if (keys !== '') this.#marks.set(`keys:${issuer}`, keys);
+  }
+
+  issuerOf(identity: string): string | undefined {
+    return this.#marks.all.get(`issuer:${ruleOfLogin(identity)}`);
+  }
+
+  keysOf(issuer: string): string | undefined {
+    return this.#marks.all.get(`keys:${issuer}`);
   }
 
   /** The token, certificate subject or login, even if it has expired. */
@@ -223,6 +247,8 @@ function readerOf(auth: AuthState, frozen: () => Frozen | null): AuthReader {
     actor: (credential, atMs) => auth.actor(credential, atMs),
     actorsOf: (identity, atMs) => auth.actorsOf(identity, atMs),
     stored: (credential) => auth.stored(credential),
+    issuerOf: (identity) => auth.issuerOf(identity),
+    keysOf: (issuer) => auth.keysOf(issuer),
     grantsOf: (role) => auth.grantsOf(role),
     isSpent: (credential) => auth.isSpent(credential),
     leaseOwner: (leaseId) => {

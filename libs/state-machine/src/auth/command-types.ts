@@ -8,8 +8,13 @@ export const ISSUE_REASONS = ['create', 'enable', 'bootstrap', 'recover'] as con
 export const MAX_CREDENTIALS = 10_000;
 /** Logins have limits of their own. The replicas of a service share an identity, and a restart leaves its token behind. */
 export const MAX_LOGINS = 50_000;
-export const MAX_LOGINS_PER_RULE = 10_000;
-export const MAX_LOGINS_PER_IDENTITY = 5_000;
+export const MAX_LOGINS_PER_RULE = 12_000;
+/** The last places, of a rule and in all, are only for identities with fewer than `FEW_LOGINS`. */
+export const RESERVED_LOGINS = 2_000;
+export const FEW_LOGINS = 10;
+/** An identity takes at most half of the other places that are left to it, so this is its limit when it is alone. */
+export const MAX_LOGINS_PER_IDENTITY = (MAX_LOGINS_PER_RULE - RESERVED_LOGINS) / 2;
+export const MAX_ISSUER_KEYS_BYTES = 64 * 1024;
 export const MAX_ROLES = 1_000;
 export const MAX_GRANTS_PER_ROLE = 128;
 
@@ -64,6 +69,10 @@ export type IssueCommand = Forcible & {
 export type LoginCommand = Pick<IssueCommand, 'credential' | 'identity' | 'roles' | 'ttlMs'> & {
   readonly type: 'authLogin';
   readonly isExtension: boolean;
+  /** Names the issuer of the JWT. */
+  readonly issuer: string;
+  /** The issuer's public keys, for nodes that start while it is down. Empty keeps the stored ones. */
+  readonly issuerKeys: string;
 };
 
 export type RevokeCommand = Forcible & { readonly type: 'authRevoke'; readonly credential: string };

@@ -1,11 +1,17 @@
 import { nameOfKey } from '../config/config-rows.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
 import { CREDENTIAL } from './auth-codec.js';
-import { MAX_LOGINS, MAX_LOGINS_PER_IDENTITY, MAX_LOGINS_PER_RULE, type StoredCredential } from './command-types.js';
+import {
+  FEW_LOGINS,
+  MAX_LOGINS,
+  MAX_LOGINS_PER_RULE,
+  RESERVED_LOGINS,
+  type StoredCredential,
+} from './command-types.js';
 import { RowTable } from './row-table.js';
 
 /** The identity of a login is `<rule>:<claim>`. */
-const ruleOf = (identity: string): string => identity.slice(0, identity.indexOf(':'));
+export const ruleOfLogin = (identity: string): string => identity.slice(0, identity.indexOf(':'));
 
 /** The tokens of logins. They are kept apart from those that administrators create, so that they take none of their room. */
 export class LoginTable {
@@ -25,10 +31,10 @@ export class LoginTable {
   }
 
   hasRoomFor(identity: string): boolean {
-    const ofRule = this.#countsByRule.get(ruleOf(identity)) ?? 0;
-    return (
-      this.all.size < MAX_LOGINS && ofRule < MAX_LOGINS_PER_RULE && this.of(identity).size < MAX_LOGINS_PER_IDENTITY
-    );
+    const ofRule = this.#countsByRule.get(ruleOfLogin(identity)) ?? 0;
+    const room = Math.min(MAX_LOGINS - this.all.size, MAX_LOGINS_PER_RULE - ofRule);
+    const own = this.of(identity).size;
+    return own < FEW_LOGINS ? room > 0 : own < room - RESERVED_LOGINS;
   }
 
   /** A credential never changes its identity. */
@@ -74,7 +80,7 @@ export class LoginTable {
   }
 
   #count(identity: string, change: number): void {
-    const rule = ruleOf(identity);
+    const rule = ruleOfLogin(identity);
     this.#countsByRule.set(rule, (this.#countsByRule.get(rule) ?? 0) + change);
   }
 }

@@ -5,14 +5,19 @@ import type { StateMachine } from '../state-machine.js';
 import { put } from '../test-support/commands.js';
 import { restored, rowsOf } from '../test-support/row-store.js';
 import { Cluster, issue, login, revokeToken, role } from '../test-support/secured-machine.js';
-import { MAX_LOGINS, MAX_LOGINS_PER_IDENTITY, MAX_LOGINS_PER_RULE } from './command-types.js';
+import {
+  FEW_LOGINS,
+  MAX_ISSUER_KEYS_BYTES,
+  MAX_LOGINS,
+  MAX_LOGINS_PER_IDENTITY,
+  MAX_LOGINS_PER_RULE,
+  RESERVED_LOGINS,
+} from './command-types.js';
 
 const EXTEND = { isExtension: true };
 
-function fill(cluster: Cluster, identity: string, ttlMs: number): void {
-  const logins = Array.from({ length: MAX_LOGINS_PER_IDENTITY }, (_, index) =>
-    login(identity + index, { identity, ttlMs }),
-  );
+function fill(cluster: Cluster, identity: string, ttlMs: number, length = MAX_LOGINS_PER_IDENTITY): void {
+  const logins = Array.from({ length }, (_, index) => login(identity + index, { identity, ttlMs }));
   cluster.apply({ type: 'none', credential: 't:admin' }, logins);
 }
 
@@ -76,10 +81,20 @@ describe('a login', () => {
     const attempt = (identity: string): string => cluster.as('admin', login(`new ${identity}`, { identity }));
     fill(cluster, 'ci:a', 1_000);
     expect(attempt('ci:a')).toBe('AUTH_FULL');
-    fill(cluster, 'ci:b', 1_000);
-    expect(cluster.state.auth.logins.all.size).toBe(MAX_LOGINS_PER_RULE);
-    expect([attempt('ci:c'), attempt('pods:a')]).toEqual(['AUTH_FULL', 'ok']);
-    for (let rule = 0; cluster.state.auth.logins.all.size < MAX_LOGINS; rule += 1) fill(cluster, `r${rule}:a`, 1_000);
+    const { logins } = cluster.state.auth;
+    const addModest = (rule: string, length: number): void => {
+      const identityAt = (index: number): string => `${rule}:${Math.floor(index / FEW_LOGINS)}`;
+      const modest = Array.from({ length }, (_, index) => login(`${rule} ${index}`, { identity: identityAt(index) }));
+      cluster.apply({ type: 'none', credential: 't:admin' }, modest);
+    };
+    for (const name of ['b', 'c']) fill(cluster, `ci:${name}`, 1_000);
+    expect(['a', 'b', 'c'].map((name) => [...cluster.state.auth.actorsOf(`ci:${name}`, 0)].length)).toEqual([5_000, 2_500, 1_250]);
+    for (let index = 0; index < 20; index += 1) fill(cluster, `ci:loop${index}-`, 1_000, 700);
+    expect(MAX_LOGINS_PER_RULE - logins.all.size).toBeGreaterThan(RESERVED_LOGINS - 20 * FEW_LOGINS);
+    expect(attempt('ci:modest')).toBe('ok');
+    addModest('ci', RESERVED_LOGINS);
+    expect([logins.all.size, attempt('ci:late'), attempt('pods:a')]).toEqual([MAX_LOGINS_PER_RULE, 'AUTH_FULL', 'ok']);
+    for (let rule = 0; rule < 8; rule += 1) addModest(`r${rule}`, 5_000);
     expect([cluster.state.auth.logins.all.size, attempt('other:a')]).toEqual([MAX_LOGINS, 'AUTH_FULL']);
     expect(cluster.as('admin', issue('operator', { roles: [] }))).toBe('ok');
     expect(cluster.state.auth.audit.entries().at(-1)).toMatchObject({ id: 1, action: 'role.create' });
@@ -97,9 +112,12 @@ describe('a login', () => {
       auth.logins.all.size,
       auth.stored('t:ci:job7'),
       auth.audit.entries(),
+      auth.keysOf(auth.issuerOf('ci:job') ?? ''),
     ];
     const cluster = new Cluster().enable();
+    cluster.as('admin', login('keys', { identity: 'ci:keys', issuerKeys: 'k'.repeat(MAX_ISSUER_KEYS_BYTES) }));
     fill(cluster, 'ci:job', 1_000);
+    expect(cluster.state.auth.keysOf('issuer')).toHaveLength(MAX_ISSUER_KEYS_BYTES);
     const rows = rowsOf(cluster.state);
     const backup = new NewClusterRows(decodeMeta(rows[0] ?? expect.fail('no rows')), new AttachedKeys()).take(rows);
     for (const each of [rows, backup]) {

@@ -6,7 +6,7 @@ import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import type { RefusalCode } from '../outcomes.js';
 import { refusal } from '../refusal.js';
 import { audit, formatDetailList } from './audit-trail.js';
-import { TEXT, TEXTS } from './auth-codec.js';
+import { LONG_TEXT, TEXT, TEXTS } from './auth-codec.js';
 import { tokenIdOf, type LoginCommand, type StoredCredential } from './command-types.js';
 import { ADMIN_ONLY } from './needs.js';
 
@@ -19,9 +19,9 @@ export const LOGIN: CommandDefinition<'authLogin'> = {
   since: BEHAVIOURS.release2,
   needs: () => ADMIN_ONLY,
   audit: null,
-  encode: (sink, { isExtension, credential, identity, roles, ttlMs }) => {
+  encode: (sink, { isExtension, credential, identity, issuer, issuerKeys, roles, ttlMs }) => {
     sink.byte(Number(isExtension));
-    for (const text of [credential, identity]) sink.text(text);
+    for (const text of [credential, identity, issuer, issuerKeys]) sink.text(text);
     TEXTS.encode(sink, roles);
     sink.varint(ttlMs);
   },
@@ -30,6 +30,8 @@ export const LOGIN: CommandDefinition<'authLogin'> = {
     isExtension: decodeFlag(source),
     credential: TEXT.decode(source),
     identity: TEXT.decode(source),
+    issuer: TEXT.decode(source),
+    issuerKeys: LONG_TEXT.decode(source),
     roles: TEXTS.decode(source),
     ttlMs: source.varint(),
   }),
@@ -42,6 +44,7 @@ export const LOGIN: CommandDefinition<'authLogin'> = {
     if (command.ttlMs === 0 || !Number.isSafeInteger(stored.expiresAtMs)) return refusal('MALFORMED');
     const code = (command.isExtension ? extend : create)(context, command, stored);
     if (code !== null) return refusal(code);
+    auth.setIssuer(command.identity, command.issuer, command.issuerKeys);
     hash.mixBytes(rowValue((sink) => LOGIN.encode(sink, command)));
     return { type: 'clusterUpdated', revision: keySpace.revision };
   },

@@ -19,6 +19,8 @@ export const login = (name: string, terms: Partial<LoginCommand> = {}): Command 
   isExtension: false,
   credential: `t:${name}`,
   identity: 'ci:job',
+  issuer: 'issuer',
+  issuerKeys: '',
   roles: ['a'],
   ttlMs: 1_000,
   ...terms,

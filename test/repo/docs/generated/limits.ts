@@ -62,6 +62,8 @@ import { MAX_AUDIT_ENTRIES } from '../../../../libs/state-machine/src/auth/audit
 import { MAX_DETAIL_BYTES, MAX_ENTRIES_PER_COMMAND } from '../../../../libs/state-machine/src/auth/audit-trail.js';
 import {
   MAX_CREDENTIALS,
+  FEW_LOGINS,
+  RESERVED_LOGINS,
   MAX_LOGINS,
   MAX_LOGINS_PER_IDENTITY,
   MAX_LOGINS_PER_RULE,
@@ -173,6 +175,7 @@ export const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
     limit`Cluster | Members | ${MAX_VOTERS} voters and ${MAX_LEARNERS} learners | INVALID_ARGUMENT`,
     limit`Cluster | Remembered idempotency keys | ${state.MAX_IDEMPOTENCY_KEYS}, or ${size(state.MAX_IDEMPOTENCY_OUTCOME_BYTES)} of responses | The oldest are forgotten`,
     limit`Access | Logins per identity; per rule; in all | ${MAX_LOGINS_PER_IDENTITY}; ${MAX_LOGINS_PER_RULE}; ${MAX_LOGINS} | TOO_MANY`,
+    limit`Access | Logins reserved, of those per rule and in all; for identities with fewer than | ${RESERVED_LOGINS}; ${FEW_LOGINS} | TOO_MANY`,
     limit`Access | Tokens and subjects; roles; grants per role | ${MAX_CREDENTIALS}; ${MAX_ROLES}; ${MAX_GRANTS_PER_ROLE} | CONFLICT`,
     limit`Access | Roles per token; grants per request | ${MAX_ROLES_PER_CREDENTIAL}; ${contracts.MAX_GRANTS_PER_ROLE} | INVALID_ARGUMENT`,
     limit`Access | Role name; identity; certificate subject | ${MAX_ROLE_NAME_CHARACTERS}; ${MAX_IDENTITY_BYTES}; ${MAX_SUBJECT_BYTES} bytes | INVALID_ARGUMENT`,

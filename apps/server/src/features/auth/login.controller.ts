@@ -48,7 +48,10 @@ export class LoginController {
   })
   async login(@JsonBody() { jwt, token }: LoginBody): Promise<Login> {
     const trust = await this.trust();
-    return this.service.logins.login(await trust.admit(jwt.trim()), token ?? undefined);
+    const { logins } = this.service;
+    // Stored keys may be older than the issuer's, so they only extend a token, and never earn a new one.
+    const admission = await trust.admit(jwt.trim(), (issuer) => (token ? logins.storedKeys(token, issuer) : undefined));
+    return logins.login(admission, token ?? undefined);
   }
 
   @Post('begin')

@@ -1,14 +1,14 @@
-import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload } from 'jose';
+import { decodeJwt, errors, type JWTPayload } from 'jose';
 import { checkNewToken, InvalidRequest } from '@latchkey/contracts';
 import { WireError, wireError, type LoginTerms } from '@latchkey/node-service';
-import type { IssuerKeys } from './issuer-keys.js';
+import type { IssuerKeys, StoredKeys } from './issuer-keys.js';
 import type { TrustRule } from './trust-rules.js';
 
 const MAX_QUOTED_CHARACTERS = 200;
 const MAX_NAMED_RULES = 5;
 
 /** The terms of each rule that admits a JWT, in the order of the file. */
-export type Admitted = readonly [LoginTerms, ...LoginTerms[]];
+type Admitted = readonly [LoginTerms, ...LoginTerms[]];
 
 type Failure = { readonly check: string; readonly reason: string; readonly passedCount: number };
 
@@ -19,12 +19,16 @@ export const refusal = (check: string, reason: string): WireError =>
 const quoted = (claim: unknown): string => JSON.stringify(claim)?.slice(0, MAX_QUOTED_CHARACTERS) ?? 'missing';
 
 /** The claims of a JWT that one of the issuers has signed, and that is valid now. @throws WireError */
-export async function verifiedClaims(jwt: string, issuers: ReadonlyMap<string, IssuerKeys>): Promise<JWTPayload> {
+export async function verifiedClaims(
+  jwt: string,
+  issuers: ReadonlyMap<string, IssuerKeys>,
+  stored?: StoredKeys,
+): Promise<JWTPayload> {
   try {
     const { iss } = decodeJwt(jwt);
     const keys = typeof iss === 'string' ? issuers.get(iss) : undefined;
     if (keys === undefined) throw refusal('issuer', `no rule trusts the JWT's issuer, which is ${quoted(iss)}`);
-    const claims = await keys.verify(jwt, decodeProtectedHeader(jwt).kid !== undefined);
+    const claims = await keys.verify(jwt, stored);
     // The tolerance for clocks is meant for new JWTs only.
     if (Number(claims.exp) * 1_000 <= Date.now()) throw new errors.JWTExpired('', claims);
     return claims;
@@ -95,8 +99,9 @@ function applyRule(rule: TrustRule, claims: JWTPayload): LoginTerms | Failure {
   return { identity, roles, ttlMs };
 }
 
+/** Parsing has rounded a larger number, so it could pass for another caller's. */
 const isScalar = (value: unknown): value is string | number | boolean =>
-  ['string', 'number', 'boolean'].includes(typeof value);
+  typeof value === 'number' ? Math.abs(value) <= Number.MAX_SAFE_INTEGER : ['string', 'boolean'].includes(typeof value);
 
 const claimAt = (claims: JWTPayload, path: readonly string[]): unknown =>
   path.reduce<unknown>(

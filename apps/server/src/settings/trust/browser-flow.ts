@@ -1,6 +1,6 @@
 import * as client from 'openid-client';
-import { WireError } from '@latchkey/node-service';
-import { admit, refusal, verifiedClaims, type Admitted } from './admit.js';
+import { WireError, type Admission } from '@latchkey/node-service';
+import { refusal, verifiedClaims } from './admit.js';
 import { fetchFromIssuer, readTrimmed } from './issuer-fetch.js';
 import type { Trust } from './trust.js';
 
@@ -21,7 +21,7 @@ export async function beginFlow(trust: Trust, pageUrl: string): Promise<{ url: s
 }
 
 /** @param pageUrl with the query that the issuer has added @throws WireError */
-export async function finishFlow(trust: Trust, pageUrl: string, secrets: string): Promise<Admitted> {
+export async function finishFlow(trust: Trust, pageUrl: string, secrets: string): Promise<Admission> {
   const [pkceCodeVerifier, expectedState, expectedNonce] = secrets.split('.');
   if (!pkceCodeVerifier || !expectedState || !expectedNonce)
     throw refusal('state', 'it was not started in this browser, or took too long; sign in again');
@@ -32,7 +32,7 @@ export async function finishFlow(trust: Trust, pageUrl: string, secrets: string)
     const claims = await verifiedClaims(tokens.id_token ?? '', trust.issuers);
     // Many issuers leave the address and the groups out of the ID token. Without them, the rule names what is missing.
     const profile = await client.fetchUserInfo(configuration, tokens.access_token, claims.sub ?? '').catch(() => ({}));
-    return admit({ ...profile, ...claims }, trust.rules);
+    return trust.admitVerified({ ...profile, ...claims });
   } catch (error) {
     if (error instanceof WireError) throw error;
     const { error: code, error_description: description, cause, message } = Object(error);

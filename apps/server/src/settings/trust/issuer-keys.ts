@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createLocalJWKSet, errors, jwtVerify, type JWTPayload, type JWTVerifyGetKey } from 'jose';
 import { wireError, type PartLogger } from '@latchkey/node-service';
@@ -8,7 +9,7 @@ import type { Issuer } from './trust-rules.js';
 /** A key that the issuer has withdrawn is accepted for at most this long, unless the issuer cannot be reached. */
 const REFRESH_MS = 300_000;
 const RETRY_MS = 5_000;
-/** JWTs with unknown keys, which anyone can send, cause at most one fetch in this time. */
+/** JWTs that no known key has signed, which anyone can send, cause at most one fetch in this time. */
 const COOLDOWN_MS = 1_000;
 const VERIFY_OPTIONS = {
   // With a symmetric algorithm, whoever can verify a JWT can also sign one.
@@ -20,20 +21,28 @@ const VERIFY_OPTIONS = {
   clockTolerance: 5,
 };
 
+/** Finds the keys that the cluster has stored, by the `id` of their issuer. */
+export type StoredKeys = (issuerId: string) => string | undefined;
+
 /** The last keys that an issuer has published. They are fetched before they are needed, and kept through an outage. */
 export class IssuerKeys {
   /** The discovery document. */
   metadata: { readonly issuer: string } | null = null;
+  /** The fetched keys as a JSON list, in the same order on every node. Empty before the first fetch. */
+  text = '';
+  /** Why the last fetch failed. */
+  problem: string | null = null;
+  readonly id: string;
   private keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] });
   private fetching: Promise<void> | null = null;
   private fetchedAtMs = -Infinity;
-  /** Why the last fetch failed. */
-  private problem: string | null = null;
 
   constructor(
     public issuer: Issuer,
     private readonly logger: PartLogger,
-  ) {}
+  ) {
+    this.id = createHash('sha256').update(issuer.url).digest('base64url');
+  }
 
   refreshIfDue(): void {
     if (performance.now() - this.fetchedAtMs >= (this.problem === null ? REFRESH_MS : RETRY_MS))
@@ -47,21 +56,27 @@ export class IssuerKeys {
     return this.metadata;
   }
 
-  /** Checks the signature and the times. @throws an error of `jose`; WireError UNAVAILABLE if the key may be a new one */
-  async verify(jwt: string, hasKeyId: boolean): Promise<JWTPayload> {
+  /**
+   * Checks the signature and the times.
+   * @param stored is asked only until this node has fetched the keys itself
+   * @throws an error of `jose`; WireError UNAVAILABLE if the key may be a new one
+   */
+  async verify(jwt: string, stored?: StoredKeys): Promise<JWTPayload> {
+    const text = this.text === '' ? stored?.(this.id) : undefined;
     try {
-      return await this.verifyWithKnown(jwt);
+      return await this.verifyWith(jwt, text === undefined ? this.keys : createLocalJWKSet({ keys: JSON.parse(text) }));
     } catch (error) {
-      const isOtherKey = !hasKeyId && error instanceof errors.JWSSignatureVerificationFailed;
-      if (!isOtherKey && !(error instanceof errors.JWKSNoMatchingKey)) throw error;
+      // A new key may have the id of an old one, or none.
+      if (!(error instanceof errors.JWSSignatureVerificationFailed || error instanceof errors.JWKSNoMatchingKey))
+        throw error;
       await this.refresh();
-      return this.verifyWithKnown(jwt);
+      return this.verifyWith(jwt, this.keys);
     }
   }
 
-  private async verifyWithKnown(jwt: string): Promise<JWTPayload> {
+  private async verifyWith(jwt: string, keys: JWTVerifyGetKey): Promise<JWTPayload> {
     try {
-      return (await jwtVerify(jwt, this.keys, VERIFY_OPTIONS)).payload;
+      return (await jwtVerify(jwt, keys, VERIFY_OPTIONS)).payload;
     } catch (error) {
       if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
       for await (const key of error) {
@@ -81,7 +96,12 @@ export class IssuerKeys {
       const metadata = await this.fetchJson(`${url.replace(/\/$/, '')}/.well-known/openid-configuration`);
       if (metadata.issuer !== url)
         throw new Error(`its discovery document names the issuer ${JSON.stringify(metadata.issuer)}`);
-      this.keys = createLocalJWKSet(await this.fetchJson(metadata.jwks_uri));
+      const published = await this.fetchJson(metadata.jwks_uri);
+      this.keys = createLocalJWKSet(published);
+      this.text = `[${published.keys
+        .map((key: unknown) => JSON.stringify(key))
+        .sort()
+        .join(',')}]`;
       this.metadata = metadata;
       if (this.problem !== null) this.logger.info(`fetched the keys of the issuer ${url}`);
       this.problem = null;

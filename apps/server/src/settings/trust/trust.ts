@@ -1,8 +1,9 @@
 import { readFile, stat } from 'node:fs/promises';
-import type { PartLogger } from '@latchkey/node-service';
+import type { JWTPayload } from 'jose';
+import type { Admission, PartLogger } from '@latchkey/node-service';
 import { decodeText, messageOf } from '@latchkey/text';
-import { admit, verifiedClaims, type Admitted } from './admit.js';
-import { IssuerKeys } from './issuer-keys.js';
+import { admit, verifiedClaims } from './admit.js';
+import { IssuerKeys, type StoredKeys } from './issuer-keys.js';
 import { parseTrustRules, type TrustRule } from './trust-rules.js';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -43,10 +44,21 @@ export class Trust {
     return [`its trust file is invalid, so it keeps the previous rules and could not restart: ${this.problem}`];
   }
 
+  issuerProblems(): string[] {
+    return [...this.issuers.values()].flatMap(({ problem }) => problem ?? []);
+  }
+
   /** @throws WireError UNAUTHENTICATED; UNAVAILABLE if the issuer's keys are needed and cannot be fetched */
-  async admit(jwt: string): Promise<Admitted> {
-    const claims = await verifiedClaims(jwt, this.issuers);
-    return admit(claims, this.rules);
+  async admit(jwt: string, stored?: StoredKeys): Promise<Admission> {
+    return this.admitVerified(await verifiedClaims(jwt, this.issuers, stored));
+  }
+
+  /** @throws WireError UNAUTHENTICATED */
+  admitVerified(claims: JWTPayload): Admission {
+    const { rules } = this;
+    const { id: issuer = '', text: issuerKeys = '' } = this.issuers.get(claims.iss ?? '') ?? {};
+    const hasRule = (identity: string): boolean => rules.some(({ name }) => identity.startsWith(`${name}:`));
+    return { terms: admit(claims, rules), issuer, issuerKeys, hasRule };
   }
 
   /** Polls, because `fs.watch` misses the swap of a parent symlink, which is how Kubernetes updates a mounted file. */

@@ -88,6 +88,7 @@ export class NodeStatus {
         certificates.flatMap((each) => each.refused?.() ?? []),
       ),
       ...coded('TRUST_FILE_REFUSED', trust?.problems() ?? []),
+      ...coded('ISSUER_UNREACHABLE', trust?.issuerProblems() ?? []),
       ...coded('STORE_FAILING', [...this.node.writeTest.problems(), ...this.node.storeFailures.problems()]),
       ...coded(
         'STORE_CORRUPT',
