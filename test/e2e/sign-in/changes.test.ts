@@ -71,7 +71,9 @@ it('warns a client whose identity changes', async () => {
   const client = await connect({ endpoints: [cluster.url], idToken: () => issuer.sign({ sub }), ...PATIENT_CLIENT });
   onTestFinished(() => client.close());
   sub = 'second';
-  await expect.poll(() => warn.mock.calls.map(([message]) => String(message)).join()).toContain('from "moved:first" to "moved:second"');
+  await expect
+    .poll(() => warn.mock.calls.map(([message]) => String(message)).join())
+    .toContain('from "moved:first" to "moved:second"');
 });
 
 it("passes a removed rule's token only to the same caller of the same issuer, with the new rule's roles", async () => {

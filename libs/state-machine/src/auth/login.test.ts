@@ -88,7 +88,9 @@ describe('a login', () => {
       cluster.apply({ type: 'none', credential: 't:admin' }, modest);
     };
     for (const name of ['b', 'c']) fill(cluster, `ci:${name}`, 1_000);
-    expect(['a', 'b', 'c'].map((name) => [...cluster.state.auth.actorsOf(`ci:${name}`, 0)].length)).toEqual([5_000, 2_500, 1_250]);
+    expect(['a', 'b', 'c'].map((name) => [...cluster.state.auth.actorsOf(`ci:${name}`, 0)].length)).toEqual([
+      5_000, 2_500, 1_250,
+    ]);
     for (let index = 0; index < 20; index += 1) fill(cluster, `ci:loop${index}-`, 1_000, 700);
     expect(MAX_LOGINS_PER_RULE - logins.all.size).toBeGreaterThan(RESERVED_LOGINS - 20 * FEW_LOGINS);
     expect(attempt('ci:modest')).toBe('ok');

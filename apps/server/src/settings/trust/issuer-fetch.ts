@@ -40,7 +40,9 @@ export async function fetchFromIssuer(issuer: Issuer, target: string, options: F
     const received = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
     return new Response(body, { status: response.statusCode, headers: received });
   } catch (error) {
-    throw signal.aborted ? new Error(`no response within ${FETCH_TIMEOUT_MS} ms`) : (Object(error).errors?.[0] ?? error);
+    throw signal.aborted
+      ? new Error(`no response within ${FETCH_TIMEOUT_MS} ms`)
+      : (Object(error).errors?.[0] ?? error);
   } finally {
     await dispatcher.destroy();
   }
