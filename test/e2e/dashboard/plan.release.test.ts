@@ -80,12 +80,10 @@ it('groups the verdicts on a misspelt key by service, and keeps the warnings wit
   await ui.expectFitsNarrowWindow();
 
   await ui.send('Check and save');
-  await ui.button('Review').waitFor({ state: 'detached' });
+  const warning = ui.page.getByRole('alert', { name: /, with 2 warnings$/ }).getByText('limits/maximum');
+  await warning.waitFor();
   await ui.page.reload();
-  await ui.page
-    .getByRole('alert', { name: /, with 2 warnings$/ })
-    .getByText('limits/maximum')
-    .waitFor();
+  await warning.waitFor();
   await expect.poll(() => ui.group('Change of limits/max').innerText(), PATIENT).toBe('- 120');
 });
 
