@@ -160,7 +160,7 @@ export {
   type SyncHead,
   type SyncRecord,
 } from './sync/claims.js';
-export { blocksClaims } from './sync/blocked-claims.js';
+export { blocksSync } from './sync/blocked-claims.js';
 export type { ClaimMark, SyncCommitCommand, SyncedNamespace, SyncPlanCommand } from './sync/command-types.js';
 export {
   DROPPED_HASH_CHARACTERS,

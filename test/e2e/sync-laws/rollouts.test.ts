@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Rollout } from '@latchkey/sdk';
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { useStages, type Answer, type Files, type Stage } from './stage.js';
+import { exitsWith, useStages, type Answer, type Files, type Stage } from './stage.js';
 
 const newStage = useStages();
 const LAYERS = ['base', 'orders'];
@@ -55,6 +55,56 @@ describe("beside another source's roll-out", () => {
     expect(await rollout.status()).toMatchObject({ phase });
     if (phase === 'bake') await rollout.promote();
     await ended;
+  });
+});
+
+describe('a plain sync', () => {
+  it.each([
+    ['leaves it running', 'k: 1\non: false', { k: 7, on: false }, 'bake'],
+    ['aborts it by writing its key', 'k: 0\non: true', { k: 0, on: true }, 'aborted'],
+  ])("does not wait for a person's roll-out, and %s", async (_, text, value, phase) => {
+    await using stage = newStage();
+    await stage.sync({ 'base.yaml': 'k: 1\non: true' });
+    const orders = await stage.serve('orders', LAYERS);
+    const rollout = await stage.config('base').rollout([{ key: 'k', value: 7 }], { stages: [1], bakeMs: 600_000 });
+    await expect.poll(() => orders.value, PATIENCE).toMatchObject({ k: 7 });
+    const files = { 'base.yaml': text };
+    expect((await stage.plan(files, { flags: ['--rollout', '1'] })).text).toContain('would first wait');
+    expect((await stage.plan(files)).text).not.toContain('would first wait');
+    expect(await exitsWith(0, stage.sync(files))).toContain('a sync does not wait for roll-out');
+    await expect.poll(() => orders.value, PATIENCE).toEqual(value);
+    expect(await rollout.status()).toMatchObject({ phase });
+  });
+
+  it("waits for a sync's roll-out only if it would store one of its keys", async () => {
+    await using stage = newStage();
+    await stage.sync({ 'base.yaml': 'k: 1' }, PLATFORM);
+    const orders = await stage.serve('orders', LAYERS);
+    const [rollout, ended] = await bake(stage, { 'base.yaml': 'k: 2' });
+    // The next commit has the value that is being tried, and would give it to every instance.
+    expect((await stage.plan({ 'base.yaml': 'k: 2\nn: 1' }, PLATFORM)).text).toContain('would first wait');
+    expect((await stage.plan({ 'base.yaml': 'on: false' }, SHOP)).text).not.toContain('would first wait');
+    await exitsWith(0, stage.sync({ 'base.yaml': 'on: false' }, SHOP));
+    await rollout.promote();
+    await exitsWith(0, ended);
+    expect(orders.value).toEqual({ k: 2, on: false });
+  });
+
+  it('passes over a silent instance when it writes file by file', async () => {
+    await using stage = newStage();
+    const [client, hang] = [await stage.connect({}), new Promise<never>(() => undefined)];
+    const validate = z.looseObject({}).refine(async (value) => !('on' in value) || hang);
+    const live = await client.config(`${stage.prefix}base`).live('', { validate, hookTimeoutMs: 600_000 });
+    live.on('error', () => undefined);
+    const large = JSON.stringify(
+      Object.fromEntries(Array.from({ length: 18 }, (_, at) => [`k${at}`, 'x'.repeat(50_000)])),
+    );
+    const files = { 'a.json': large, 'b.json': large, 'base.yaml': 'on: false' };
+    const { stdout, ...answer } = await stage.sync(files, { flags: ['--json'] });
+    expect(answer.code, answer.text.slice(-500)).toBe(0);
+    expect(JSON.parse(stdout)).toMatchObject({ atomic: false, written: { length: 3 } });
+    expect(await stage.config('base').get('on')).toMatchObject({ value: false });
+    live.close();
   });
 });
 

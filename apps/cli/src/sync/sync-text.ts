@@ -238,6 +238,7 @@ function hiddenText(hidden: HiddenSetting): string {
 }
 
 function noteLines({
+  isPlain,
   files,
   ignored,
   unchecked,
@@ -266,7 +267,10 @@ function noteLines({
     ...files.flatMap(({ file, changes, running }) => {
       const rollout = `roll-out ${running?.id} of ${file.namespace}`;
       if (running?.isReverted === true) return `a sync would abort ${rollout}, which ${file.fileName} reverts`;
-      return mustWait({ running, changes }) ? `a sync would first wait for ${rollout}` : [];
+      if (mustWait({ running, changes }, isPlain)) return `a sync would first wait for ${rollout}`;
+      return running === null || changes.length === 0
+        ? []
+        : `a sync does not wait for ${rollout}, and aborts it if it writes one of its keys`;
     }),
     ...about(
       unchecked,

@@ -30,7 +30,7 @@ export type Waiting = {
 };
 
 /**
- * Compares the files once no earlier sync runs, and no roll-out in a namespace that they change. Aborts each roll-out that they revert,
+ * Compares the files once no earlier sync runs, and no roll-out is in their way. Aborts each roll-out that they revert,
  * also if another file is invalid: otherwise the reverted value would be stored.
  */
 export async function compareInTurn(job: SyncJob, waiting: Waiting, aborted: Reverted[]): Promise<Comparison> {
@@ -46,7 +46,9 @@ export async function compareInTurn(job: SyncJob, waiting: Waiting, aborted: Rev
     if (reverted.length > 0) continue;
     const awaited = [
       ...before.syncs,
-      ...compared.filter(mustWait).map(({ file, running }) => `roll-out ${running?.id} of ${file.namespace}`),
+      ...compared
+        .filter((each) => mustWait(each, job.isPlain))
+        .map(({ file, running }) => `roll-out ${running?.id} of ${file.namespace}`),
     ].join(', ');
     isFree = awaited === '';
     if (isFree && comparison.whole?.answers !== null) return comparison;

@@ -124,7 +124,7 @@ type SyncResult = ConfigDiffResult & {
     readonly id: number;
     readonly isReverted: boolean;
     readonly otherAuthor?: string;
-    /** The file would claim a key near one that another source rolls out, so it must wait even if it changes no value. */
+    /** The file would write or claim a key that the roll-out holds, so even a plain sync must wait. */
     readonly blocksClaims?: true;
   } | null;
 };

@@ -33,7 +33,7 @@ export const BEHAVIOURS = {
   timedLocks: 9,
   /** Also Latchkey 0.7: the record of which revisions are steps of one sync. */
   syncSteps: 9,
-  /** Latchkey 2.0: logins; locks and elections go on in a margin above the quota, and a leader's start is stored. */
+  /** Latchkey 2.0: logins; locks and elections go on in a margin above the quota, a leader's start is stored, and syncs pass roll-outs. */
   release2: 10,
 } as const;
 

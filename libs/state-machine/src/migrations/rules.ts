@@ -52,6 +52,8 @@ export const SINCE = {
   quotaMargin: BEHAVIOURS.release2,
   /** A leader's entry stores when it was elected. */
   electionTimes: BEHAVIOURS.release2,
+  /** A sync may write to a namespace that has a running roll-out. */
+  syncBesideRollout: BEHAVIOURS.release2,
 
   // These run once, when the cluster version reaches their number.
   /** The history of settings begins at the current revision. */

@@ -1,5 +1,5 @@
 import type { Steps } from '@latchkey/scheduler/steps';
-import type { ApplyContext, ReplicatedState } from '../apply/apply-context.js';
+import type { ApplyContext } from '../apply/apply-context.js';
 import { formatDetailList } from '../auth/audit-trail.js';
 import { isOverQuota } from '../cluster/quota.js';
 import { NAMESPACE_PREFIX, namespacePrefixOf } from '../config/command-types.js';
@@ -14,7 +14,7 @@ import { ChangedNames } from '../rollouts/reader-view.js';
 import type { RolloutPlan } from '../rollouts/rollout.js';
 import { executeStart } from '../rollouts/start.js';
 import { auditRollout } from '../rollouts/transitions.js';
-import { blocksClaims } from './blocked-claims.js';
+import { blocksSync } from './blocked-claims.js';
 import { copyOfBase, newClaim, replaceClaim } from './claim-changes.js';
 import { claimWrites, type ClaimedWrite } from './claim-writes.js';
 import { MIGRATED_STAMP, type Claimant, type SyncStep } from './claims.js';
@@ -28,7 +28,7 @@ export function* executeSyncCommit(context: ApplyContext, command: SyncCommitCom
   if (parts === null) return refusal('MALFORMED');
   if (yield* isOutdated(context, command, parts)) return refusal('BASIS_CHANGED');
   if (command.rollout !== null) return yield* startRollout(context, command, command.rollout, step);
-  const refused = refuseChange(state, command) ?? refusePart(state, command, parts);
+  const refused = refuseChange(state, command) ?? refusePart(context, command, parts);
   if (refused !== null) return refused;
   for (const part of parts) {
     const claimant = { source: command.source, fileName: part.fileName, author: actor?.identity ?? command.author };
@@ -43,7 +43,7 @@ export function* executeSyncCommit(context: ApplyContext, command: SyncCommitCom
 
 function* recordCheck(context: ApplyContext, command: SyncCommitCommand, { prefix, comment, writes }: Part): Steps {
   const { author, checkTimeoutMs: timeoutMs } = command;
-  if (timeoutMs === undefined || writes.length === 0) return;
+  if (timeoutMs === undefined || writes.length === 0 || context.state.rollouts.running.has(prefix)) return;
   const candidate = new Map(writes.map(({ name, value }) => [name, value]));
   yield* recordPassedCheck(context, { prefix, author, comment, timeoutMs }, candidate);
 }
@@ -91,13 +91,16 @@ function* isOutdated(
 }
 
 function refusePart(
-  state: ReplicatedState,
+  { state, behaviour }: ApplyContext,
   { source, formerSource }: SyncCommitCommand,
   parts: readonly Part[],
 ): Refusal | null {
   for (const { prefix, writes, marks } of parts) {
     const running = state.rollouts.running.get(prefix);
-    if (running !== undefined && (writes.length > 0 || blocksClaims(running, source, marks)))
+    if (
+      running !== undefined &&
+      blocksSync(running, behaviour, { source, names: writes.map(({ name }) => name), marks })
+    )
       return refusal('ROLLOUT_RUNNING', toRevision(running.rollout.id));
     const addsClaim = marks.some(({ name, action }) => {
       const owners = state.syncRecords.claimsOf(prefix + name).map((claim) => claim.source);

@@ -207,7 +207,9 @@ describe('a commit and roll-outs', () => {
   });
 
   it.each<[Values, Options, string]>([
-    [{ y: '1' }, {}, 'ROLLOUT_RUNNING'],
+    [{ y: '1' }, {}, 'ok'],
+    [{ 'limits/x': '1' }, {}, 'ROLLOUT_RUNNING'],
+    [{ limits: '1' }, { source: 'other' }, 'ROLLOUT_RUNNING'],
     [{}, { source: 'other', marks: [mark('adopt', 'y'), mark('adopt', 'limits/x/below')] }, 'ROLLOUT_RUNNING'],
     [{}, { source: 'other', marks: [mark('inherit', 'limits')] }, 'ROLLOUT_RUNNING'],
     [{}, { source: 'other', marks: [mark('adopt', 'y'), mark('release', 'limits/x')] }, 'ok'],
@@ -217,6 +219,18 @@ describe('a commit and roll-outs', () => {
     machine.sync({ 'limits/x': '1' }, { rollout: plan });
     byHand.do(starting({ 'limits/x': '1' }));
     expect([machine.sync(values, options), byHand.sync({}, options)]).toEqual([expected, 'ok']);
+  });
+
+  it("passes a person's roll-out from version 10 on, and leaves it running", () => {
+    const outcomes = ([9, 10] as const).map((behaviour) => {
+      const machine = Object.assign(new Synced(), { behaviour }).join(1);
+      machine.do(starting({ 'limits/x': '1' }));
+      return [machine.sync({ y: '1' }, { checkTimeoutMs: 7 }), machine.state.rollouts.running.get(APP)?.rollout.id];
+    });
+    expect(outcomes).toEqual([
+      ['ROLLOUT_RUNNING', 1],
+      ['ok', 1],
+    ]);
   });
 
   it('lists a passed check only for a checked commit with writes', () => {

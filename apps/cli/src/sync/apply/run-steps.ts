@@ -40,7 +40,8 @@ export async function runSteps(run: Run, plan: FolderPlan, written: Written[]): 
     syncRevisions.set(namespace, revision);
     written.push({ namespace, revision, keys: step.changes.map(({ key }) => key) });
     await refuseHidden(edits);
-    if ((await appliedCount(run, namespace, revision)) === null) return false;
+    const isHurried = run.job.isPlain && step.verdicts.some(({ verdict }) => verdict === 'silent');
+    if ((await appliedCount(run, namespace, revision, isHurried)) === null) return false;
   }
   return areUnchangedApplied(run, files);
 }
@@ -91,8 +92,9 @@ async function write(
     // Not a hand edit that has come since the plan.
     overwrite: [...planned.edits.flatMap(({ key, state }) => (state === 'overwritten' ? key : [])), ...reordered],
     ...position,
-    rollout: { ...stages, ifRunning: true },
+    ...(!job.isPlain && { rollout: { ...stages, ifRunning: true } }),
   });
+  if (job.isPlain && result.changes.length > 0) return result.revision;
   const { rollout = null } = result;
   if (rollout === null && (result.syncRevision !== position.ifSyncRevision || hasConflict(result)))
     throw overtaken(planned);

@@ -14,6 +14,7 @@ import { variableClashes, type VariableClash } from './variable-clashes.js';
 import { hasFailed, mergedVerdicts } from './verdicts.js';
 
 export type FolderPlan = Effects &
+  Pick<SyncJob, 'isPlain'> &
   Pick<Comparison, 'whole'> & {
     readonly source: string | null;
     /** The changes are stored under one revision, and not in `steps`. */
@@ -83,15 +84,14 @@ export async function planFolder(
   const isAtomic = whole !== null && job.rollout.stages.length === 0;
   const rejecting = fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected'));
   const isObjected = instances.some((each) =>
-    job.isPlain && isAtomic
-      ? each.verdict === 'rejected' && !rejecting.some(({ lease }) => lease === each.lease)
-      : hasFailed(each),
+    job.isPlain ? each.verdict === 'rejected' && !rejecting.some(({ lease }) => lease === each.lease) : hasFailed(each),
   );
   return {
     ...effects,
     whole,
     source: job.context.source ?? null,
     isAtomic,
+    isPlain: job.isPlain,
     failsMidway,
     files,
     ignored: job.ignored,

@@ -1,4 +1,10 @@
-import { MAX_PLAN_TIMEOUT_MS, type RequestOf, type SyncContext, type SyncFile } from '@latchkey/contracts';
+import {
+  MAX_PLAN_TIMEOUT_MS,
+  MIN_ROLLOUT_TIMEOUT_MS,
+  type RequestOf,
+  type SyncContext,
+  type SyncFile,
+} from '@latchkey/contracts';
 import type { ConfigNote, Latchkey, RolloutPlan } from '@latchkey/sdk';
 import { LatchkeyError, syncFile, type SyncedFile } from '@latchkey/sdk-core';
 import type { SettingsFile, SettingsFolder } from './settings-folder.js';
@@ -29,11 +35,14 @@ type Options = Omit<Parameters<typeof syncFile>[1], keyof SettingsFile>;
 /** The plan says these itself, for the whole folder. */
 const REPLACED_WARNINGS = ['SHADOWED', 'ROLLOUT_RUNNING'];
 
-export const mustWait = ({ running, changes }: Pick<ComparedFile, 'running' | 'changes'>): boolean =>
-  running !== null && (changes.length > 0 || running.blocksClaims === true);
+/** A namespace has one check or roll-out at a time, and a plain sync starts none. */
+export const mustWait = ({ running, changes }: Pick<ComparedFile, 'running' | 'changes'>, isPlain: boolean): boolean =>
+  running !== null && ((changes.length > 0 && !isPlain) || running.blocksClaims === true);
 
-export const planTimeout = ({ rollout: { timeoutMs } }: SyncJob): { readonly timeoutMs?: number } =>
-  timeoutMs === undefined ? {} : { timeoutMs: Math.min(timeoutMs, MAX_PLAN_TIMEOUT_MS) };
+export function planTimeout({ waitMs, rollout: { timeoutMs } }: SyncJob): { readonly timeoutMs?: number } {
+  if (waitMs !== undefined) return { timeoutMs: MIN_ROLLOUT_TIMEOUT_MS };
+  return timeoutMs === undefined ? {} : { timeoutMs: Math.min(timeoutMs, MAX_PLAN_TIMEOUT_MS) };
+}
 
 function withOverwrite(job: SyncJob, file: SettingsFile): SyncFile {
   const overwrite = job.overwrite.get(file.namespace);

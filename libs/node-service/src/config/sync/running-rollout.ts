@@ -1,7 +1,7 @@
 import type { ResultOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { blocksClaims, type StateReader } from '@latchkey/state-machine';
-import { textOfBytes } from '../../wire/key-text.js';
+import { blocksSync, type StateReader } from '@latchkey/state-machine';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../settings/config-command.js';
 import { viewerOf, type Compared } from './compare-file.js';
 import { isSame, type Value } from '../settings/json-values.js';
@@ -26,10 +26,15 @@ export function* runningRollout(
   };
   const isReverted = (starter === source || starter === former) && [...running.candidate].some(isTakenBack);
   const otherAuthor = textOfBytes(running.rollout.author);
+  const sync = {
+    source,
+    names: Array.from(changes.keys(), (key) => bytesOfText(key)),
+    marks: yield* marksOf(compared),
+  };
   return {
     id: running.rollout.id,
     isReverted,
     ...(isReverted && starter === source && isOther(otherAuthor) && { otherAuthor }),
-    ...(blocksClaims(running, source, yield* marksOf(compared)) && { blocksClaims: true }),
+    ...(blocksSync(running, reader.clusterVersion, sync) && { blocksClaims: true }),
   };
 }
