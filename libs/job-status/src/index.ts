@@ -9,7 +9,7 @@ export {
   type PartitionStatus,
 } from './group-status.js';
 export { movePartition, type MoveOptions, type MoveResult } from './move-partition.js';
-export { needsRerun, repairOfGroup, repairOfJob, type Repair } from './repairs.js';
+export { isOnlySlow, repairOfGroup, repairOfJob, type Repair } from './repairs.js';
 export { ControlError, requesterOf } from './control-store.js';
 export type { ControlOptions, ControlStore, KeyChange, KeyWrite } from './control-store.js';
 export {
@@ -32,7 +32,7 @@ export { dismissJob, type DismissOptions } from './cron/job-controls.js';
 export { parseInterval } from './cron/intervals.js';
 export { backlogOf } from './cron/owed-times.js';
 export { Ledger } from './cron/ledger.js';
-export { defaultFireMs, runJob, type RunJobOptions } from './cron/run-request.js';
+export { defaultFireMs, rerunFireMs, runJob, type RunJobOptions } from './cron/run-request.js';
 export { latestOrNext, scheduleOf, timeText, wasDue, type Schedule } from './cron/schedules.js';
 export { CRON_CLAIMS, CRON_RECORDS, CronKeys, PartitionKeys } from '@latchkey/contracts';
 export {

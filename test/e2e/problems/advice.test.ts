@@ -84,6 +84,41 @@ it('says what to do, and offers no command as the fix, if nothing tells which se
   expect(stdout).not.toContain('->');
 });
 
+it('offers no command that changes a value in use, loses a later write, or leaves the start failing', async () => {
+  const { endpoints, client, problems } = await start();
+  const max = z.number().max(100);
+  const failToStart = async (name: string, shape: z.ZodRawShape): Promise<void> => {
+    await using replica = await connect({ endpoints, clientName: 'v2' });
+    await expect(replica.config(name).live('limits', { validate: z.object(shape) })).rejects.toThrow('invalid');
+  };
+  for (const name of ['in-use', 'lacking'])
+    for (const value of [7, 500]) await client.config(name).set('limits/max', value);
+  await client.config('in-use').live('');
+  await failToStart('in-use', { max });
+  await failToStart('lacking', { max, region: z.string() });
+  for (const name of ['object', 'object-start']) {
+    const config = client.config(name);
+    await config.set('limits', { max: 7, frozen: false });
+    if (name === 'object') (await config.live('limits', { validate: z.object({ max }) })).on('error', () => undefined);
+    for (const frozen of [false, true]) await config.set('limits', { max: 500, frozen }, { force: true });
+  }
+  await failToStart('object-start', { max });
+  const advice = async (): Promise<string[]> => (await problems()).map(({ command }) => command.split(' --')[0] ?? '');
+  await expect
+    .poll(async () => (await advice()).sort())
+    .toEqual(['in-use', 'lacking', 'object', 'object-start'].map((name) => `latchkey config diff ${name}`));
+});
+
+it('does not take the lock from a run that only waits for another lock', async () => {
+  const { endpoints, client, problems } = await start();
+  await using other = await connect({ endpoints });
+  await other.lock('books').acquire();
+  const close = (): Promise<void> => client.lock('books').run(() => undefined);
+  await client.cron('close', '* * * * * *', close, { timeoutMs: 100, logger: SILENT });
+  const remedy = expect.stringContaining('waits for the lock books');
+  await expect.poll(problems).toMatchObject([{ name: 'close', command: 'latchkey jobs close', remedy }]);
+});
+
 it.each([false, true, 'all'] as const)('ends a failed and a stuck run once, with catchUp %s', async (catchUp) => {
   const { client, problems, paste } = await start();
   const ran: string[] = [];

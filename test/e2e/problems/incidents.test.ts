@@ -149,3 +149,17 @@ it('gives the locks of a deadlock one command, and spares the worker that it fre
   await cluster.clock.advance(60_000);
   expect(commands()).toEqual([unlockSecond]);
 });
+
+it('lists a lock that changes hands, once a caller has waited for five minutes', async () => {
+  const cluster = await new ServiceCluster({}, 'manual').start();
+  const { clock } = cluster;
+  const { problems } = cluster.at('n1');
+  problems.start();
+  const work = (): Promise<void> => new Promise((end) => void clock.setTimer(55_000, end));
+  for (let count = 0; count < 7; count += 1) void (await cluster.connect(NODES)).lock('ledger').run(work);
+  const causesAfter = (ms: number): Promise<string[]> =>
+    clock.advance(ms).then(() => atOnce(problems.find()).findings.map(({ describe }) => describe(() => true).cause));
+  expect(await causesAfter(290_000)).toEqual([]);
+  expect(await causesAfter(20_000)).toEqual([expect.stringMatching(/changes hands, but .* has waited for 5 min/)]);
+  expect(await causesAfter(30_000)).toEqual([]);
+});

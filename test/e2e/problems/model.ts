@@ -20,6 +20,7 @@ class LockStory {
     const isWaitedFor = [...this.waits].some(({ sinceMs }) => nowMs - sinceMs >= marginMs);
     const [oldest] = this.holds;
     if (oldest === undefined) return false;
+    if ([...this.waits].some(({ sinceMs }) => marginMs < 0 && nowMs - sinceMs >= 5 * MINUTE_MS + marginMs)) return true;
     const idleSinceMs = oldest.isShared ? oldest.sinceMs : this.grantedAtMs;
     // A node that restarts may forget it, so the longer memory is only possible.
     const isOnOldHold = marginMs < 0 && this.gaveUpAtMs - idleSinceMs >= MINUTE_MS + marginMs;

@@ -83,9 +83,13 @@ export const RESTART_STORIES: readonly Story[] = [
   { entry: null, play: (stage) => roughDeploy(stage, (replica) => replica.election('deployed').campaign(null)) },
   {
     entry: 'setting fatal',
-    says: /kept dying[^]*changed before that: pool\nlatchkey config undo fatal --revision \d+$/,
+    says: /kept dying[^]*changed before that: pool\ncorrect .*\nlatchkey config list fatal$/,
     play: async (stage, a) => {
-      for (const pool of [1, 0]) await a.config('fatal').set('pool', pool);
+      await a.config('fatal').set('pool', 1);
+      const old = await stage.connect();
+      await old.config('fatal').live('');
+      await stage.sleep(15_000).then(() => a.config('fatal').set('pool', 0, { force: true }));
+      await old.close();
       crashLoop(stage, (replica) => replica.config('fatal').live(''));
       await stage.sleep(60_000).then(() => a.config('fatal').set('note', 1, { force: true }));
       await stage.hang.then(() => a.config('fatal').set('pool', 1, { force: true }));
@@ -103,6 +107,31 @@ export const RESTART_STORIES: readonly Story[] = [
     play: (stage, ...clients) =>
       clients.map((client) => client.runOnce('long', ({ progress }) => migrate(stage, progress))),
   },
+  {
+    entry: null,
+    play: async (stage, a) => {
+      for (const pool of [1, 2]) await a.config('report').set('pool', pool);
+      crashLoop(stage, (script) => script.config('report').live(''));
+    },
+  },
+  {
+    entry: 'once killed',
+    says: /holders have all exited[^]*locks once\/killed --history$/,
+    play: (stage) =>
+      crashLoop(stage, (replica) => {
+        const work = (end: () => void) => (): Promise<void> => (
+          end(),
+          stage.isBroken() ? new Promise(nothing) : Promise.resolve()
+        );
+        return new Promise<void>((end) => void replica.runOnce('killed', work(end)).catch(nothing));
+      }),
+  },
+  {
+    entry: 'lock poison',
+    isSlowToEnd: true,
+    play: (stage) => crashLoop(stage, (replica) => replica.lock('poison').acquire()),
+  },
+  { entry: null, play: ({ every }, a) => every(8_000, () => a.timedLock('cool-down', { ttlMs: 5_000 }).acquire()) },
   {
     entry: 'once halted',
     says: /shows no progress[^]*unlock once\/halted/,

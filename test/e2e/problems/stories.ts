@@ -125,6 +125,31 @@ export const STORIES: readonly Story[] = [
     },
   },
   {
+    entry: 'lock convoy',
+    says: /changes hands, but .* has failed to get it in every call[^]*locks convoy --history$/,
+    play: async ({ every, sleep, connect, isBroken }, a, b) => {
+      for (const client of [a, await connect()])
+        every(1_000, () => client.lock('convoy').run(() => sleep(isBroken() ? 20_000 : 1)));
+      every(3_000, () => b.lock('convoy').run(nothing, { waitMs: 500 }));
+    },
+  },
+  {
+    entry: 'lock pdf',
+    says: /PERMITS_MISMATCH[^]*asks for 5 permits/,
+    isSlowToEnd: true,
+    play: async ({ every, hang }, a, b) => {
+      void a.semaphore('pdf', { permits: 3 }).run(() => hang);
+      every(3_000, () => b.semaphore('pdf', { permits: 5 }).run(nothing));
+    },
+  },
+  {
+    entry: null,
+    play: ({ every, sleep }, a, b) => {
+      void a.semaphore('resized', { permits: 3 }).run(() => sleep(40_000));
+      every(3_000, () => b.semaphore('resized', { permits: 5 }).run(nothing));
+    },
+  },
+  {
     entry: 'once migrate',
     says: /unlock once\/migrate --fencing-token/,
     play: ({ hang }, ...clients) => clients.map((client) => client.runOnce('migrate', () => hang)),

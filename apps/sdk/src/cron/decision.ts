@@ -45,9 +45,9 @@ export function decide(view: JobView, job: Job, moment: Moment): Decision | null
   const next = job.runsAll
     ? oldest(view, job, moment)
     : (scheduled(view, job, moment) ?? retried(view, job, moment.nowMs));
-  // A request that waits for the same unfinished fire time would otherwise repeat it after its success.
+  // A request that waits for the same fire time would otherwise repeat it after its success.
   const waiting =
-    view.request && next?.type === 'start' && (next.reason !== 'due' || job.runsAll)
+    view.request && next?.type === 'start' && (next.reason !== 'due' || job.runsAll || view.request.fireTimeMs !== null)
       ? requested(view, job, moment.nowMs)
       : null;
   return waiting?.fireTimeMs === next?.fireTimeMs ? waiting : next;

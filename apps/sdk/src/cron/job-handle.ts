@@ -4,7 +4,7 @@ import type { ControlOptions, JobControlResult, JobEvent, JobRun, JobSource } fr
 import type { DismissOptions, JobStatus, RunJobOptions } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
 import { withControlStore } from '../jobs/sdk-control-store.js';
-import { CHECKED_LATER, FUNCTION, optionCheck, SIGNAL } from '../options/option-checks.js';
+import { CHECKED_LATER, FLAG, FUNCTION, optionCheck, SIGNAL } from '../options/option-checks.js';
 import { invalid } from './cron-options.js';
 import { ownRequestsOf } from './own-requests.js';
 
@@ -14,6 +14,7 @@ const checkDismiss = optionCheck<DismissOptions>('dismiss', { ...WHO, fireTime: 
 const checkRun = optionCheck<RunJobOptions>('run', {
   ...WHO,
   fireTime: CHECKED_LATER,
+  ifNeeded: FLAG,
   signal: SIGNAL,
   onProgress: FUNCTION,
 });

@@ -47,7 +47,8 @@ export function startChange(view: JobView, start: Start, record: CronRunRecord):
     { key: keys[slot], value: JSON.stringify(record) + OUTCOME_PADDING },
     ...[...taken, ...stale].map((key) => ({ key, value: null })),
   ];
-  return ledger.change([keys.claim, keys.run, keys.extra, keys.pause, ...taken], [...writes, ...ledger.writes]);
+  // A request that has come since may be for this fire time, and would repeat it.
+  return ledger.change([keys.claim, keys.run, keys.extra, keys.pause, keys.request], [...writes, ...ledger.writes]);
 }
 
 /** Null if the records know nothing of the run, as after the job's removal. */

@@ -21,6 +21,8 @@ export type Summary = Subject & {
   readonly needsAttention: boolean;
   /** All of its trouble ends when a replica takes the work over, as in a start or a deploy. */
   readonly lacksOnlyReplica: boolean;
+  /** A job that works, but takes longer than its schedule allows. */
+  readonly isOnlySlow?: boolean;
   /** Why it needs attention, the most pressing first. Empty if its records cannot be understood. */
   readonly causes: readonly string[];
   /** Absent if it needs no attention, or its records cannot be understood. */

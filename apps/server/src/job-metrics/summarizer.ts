@@ -3,6 +3,7 @@ import { STALLED_LABEL } from '@latchkey/contracts';
 import {
   isJob,
   Ledger,
+  isOnlySlow,
   readGroup,
   readLiveness,
   repairOfGroup,
@@ -71,7 +72,8 @@ async function prepare(subject: Observation, records: readonly KeyRecord[]): Pro
   const stalledSinceMs = Date.parse(stalled?.labels[STALLED_LABEL] ?? '') || null;
   return () => {
     const job = statusOf(new Ledger(view, isAlive), nowMs, stalledSinceMs);
-    return { ...summaryOf(subject, JOB_GAUGES, job), ...(job.needsAttention && { repair: repairOfJob(job, view) }) };
+    const advice = job.needsAttention && { repair: repairOfJob(job, view), isOnlySlow: isOnlySlow(job, view, nowMs) };
+    return { ...summaryOf(subject, JOB_GAUGES, job), ...advice };
   };
 }
 

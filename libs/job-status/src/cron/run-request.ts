@@ -1,6 +1,8 @@
 import type { CronRequestRecord } from '@latchkey/contracts';
 import { ControlError, requesterOf, type ControlOptions, type ControlStore } from '../control-store.js';
 import { codeOf } from '../key-reader.js';
+import { needsRerun } from '../repairs.js';
+import { statusOf } from './cron-status.js';
 import { isFinished, nextAttempt, whyGivenUp } from './outcomes.js';
 import { latestFireMs, latestPlausible } from './fire-times.js';
 import { changeJob, readFireTime, readJob } from './job-controls.js';
@@ -21,6 +23,8 @@ const MAX_OUTAGE_MS = 60_000;
 export type RunJobOptions = ControlOptions & {
   /** The `fireTime` that the function gets. Default: the latest that needs attention, or else the job's latest. Without either, now. */
   readonly fireTime?: Date | undefined;
+  /** Rejects with `CONFLICT` unless the fire time is the latest that needs another run, as one that has succeeded does not. */
+  readonly ifNeeded?: boolean | undefined;
   /** Ends the wait, and withdraws the request if its run has not started. It does not stop a run. */
   readonly signal?: AbortSignal | undefined;
   /** Called when the request has to wait for another run, and each time that its own run is seen to start. */
@@ -54,6 +58,10 @@ export function defaultFireMs(view: JobView, nowMs: number): number | null {
   return choices.map((times) => latestPlausible(times, nowMs)).find(Number.isFinite) ?? null;
 }
 
+/** The latest fire time that needs another run, or null. */
+export const rerunFireMs = (ledger: Ledger, nowMs: number): number | null =>
+  needsRerun(statusOf(ledger, nowMs, null)) ? defaultFireMs(ledger.view, nowMs) : null;
+
 /**
  * Asks the replicas for one run, and resolves to that run when it has ended, whatever its outcome. A run that is stuck
  * counts as `timedOut`, and has no `endedAtMs`.
@@ -70,7 +78,10 @@ export async function runJob(
   const request: CronRequestRecord = { ...by, fireTimeMs: readFireTime(options.fireTime, by.atMs) };
   options.signal?.throwIfAborted();
   const { view, revision: id } = await changeJob(store, name, (ledger) => {
-    const refusal = whyNoReplicaCan(ledger, by.atMs) ?? whyNeedless(ledger, request);
+    const refusal =
+      whyNoReplicaCan(ledger, by.atMs) ??
+      whyNeedless(ledger, request) ??
+      (options.ifNeeded ? whySettled(ledger, request) : null);
     if (refusal !== null) throw new ControlError('CONFLICT', `${name} was not run: ${refusal}`);
     return [{ key: ledger.view.keys.request, value: JSON.stringify(request), isLeased: true }];
   });
@@ -87,6 +98,11 @@ export async function runJob(
 }
 
 const isStuck = (ledger: Ledger, nowMs: number): boolean => factsOf(ledger, nowMs).stuckSinceMs !== null;
+
+function whySettled(ledger: Ledger, { fireTimeMs, atMs }: CronRequestRecord): string | null {
+  const neededMs = rerunFireMs(ledger, atMs);
+  return neededMs !== null && neededMs === (fireTimeMs ?? neededMs) ? null : 'that fire time needs no other run now';
+}
 
 function whyNeedless({ view, runs, running }: Ledger, { fireTimeMs, atMs }: CronRequestRecord): string | null {
   const earlier = view.request ?? running.find(({ request }) => request)?.request;

@@ -162,9 +162,15 @@ export class RequestExecutor {
       const review = settings && new Review(this.parts, settings, access.guard(principal, []).may);
       return { id, request, command, acquisition: null, review };
     }
-    const acquisition = new Acquisition(this.parts.acquisitions, request, {
+    const acquisition: Acquisition = new Acquisition(this.parts.acquisitions, request, {
       granted: (result) => sink.succeed(id, result),
-      failed: (error) => sink.fail(id, error),
+      failed: (error) => {
+        if (error.code === 'PERMITS_MISMATCH') {
+          const { name, leaseId: lease } = acquisition.entryId;
+          this.parts.reports?.mismatched({ name, lease, requested: request.permits ?? 1 });
+        }
+        sink.fail(id, error);
+      },
       denial: () => (access.isEnabled ? access.denial(principal, needsOfCommand(command)) : null),
       may: (need) => access.denial(principal, [need]) === null,
       propose: (commands) => proposer.propose(commands, access.originOf(principal)),

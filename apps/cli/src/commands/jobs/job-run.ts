@@ -1,9 +1,11 @@
 import type { Requester } from '@latchkey/contracts';
 import {
-  defaultFireMs,
-  needsRerun,
+  isJob,
+  Ledger,
   outcomeText,
   readJobView,
+  readLiveness,
+  rerunFireMs,
   runText,
   type ControlOptions,
   type JobRun,
@@ -28,18 +30,18 @@ export type JobCall = {
   readonly output: Output;
 };
 
-/** `jobs <name> --rerun`. It names each fire time, so that one that has succeeded meanwhile does not run again. */
+/** `jobs <name> --rerun`. A replica may resume a fire time at any moment, so each request checks again that it is needed. */
 export async function rerun(call: JobCall): Promise<void> {
   const { latchkey, job, json, output } = call;
   const done = new Set<number>();
   for (;;) {
     const view = await readJobView(readerOf(latchkey), job.name);
-    const status = await job.status();
-    if (status === null) throw new CliError(EXIT_CODE.notFoundOrHeld, `there is no job ${job.name}`, 'NOT_FOUND');
-    const fireMs = needsRerun(status) ? defaultFireMs(view, await clusterNowMs(latchkey)) : null;
+    if (!isJob(view)) throw new CliError(EXIT_CODE.notFoundOrHeld, `there is no job ${job.name}`, 'NOT_FOUND');
+    const ledger = new Ledger(view, await readLiveness(readerOf(latchkey), view));
+    const fireMs = rerunFireMs(ledger, await clusterNowMs(latchkey));
     if (fireMs === null || done.has(fireMs)) break;
     done.add(fireMs);
-    if (!(await runAndWait(call, new Date(fireMs)))) return;
+    if (!(await runAndWait(call, new Date(fireMs), true))) return;
   }
   if (done.size > 0) return;
   if (json) output.json({ name: job.name, run: null });
@@ -47,7 +49,7 @@ export async function rerun(call: JobCall): Promise<void> {
 }
 
 /** `jobs <name> --run`. False if the wait was interrupted. */
-export async function runAndWait(call: JobCall, fireTime: Date | undefined): Promise<boolean> {
+export async function runAndWait(call: JobCall, fireTime: Date | undefined, ifNeeded = false): Promise<boolean> {
   const { job, by, json, output } = call;
   const note = (text: string): void => {
     if (!json) output.note(printable(`latchkey: ${text}`));
@@ -59,6 +61,7 @@ export async function runAndWait(call: JobCall, fireTime: Date | undefined): Pro
     .run({
       ...by,
       fireTime,
+      ifNeeded,
       signal: interrupt.signal,
       onProgress: ({ stage, run }) => {
         clearTimeout(quiet);

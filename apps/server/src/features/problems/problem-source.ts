@@ -83,12 +83,12 @@ export class ProblemSource {
     // A reading that takes too long is replaced by an earlier one.
     if (found === null || found.revision < revision) gaps.push('not all locks and settings could be read in time');
     if (jobs?.isComplete !== true || jobs.revision < revision) gaps.push('not all jobs and partitions could be read');
-    const { handOvers } = this.service.problems;
+    const { problems } = this.service;
     const troubled = (jobs?.summaries ?? []).filter(
-      ({ kind, name, needsAttention, lacksOnlyReplica }) =>
-        needsAttention && !(lacksOnlyReplica && handOvers.isRecent(kind, name)),
+      ({ kind, name, needsAttention, lacksOnlyReplica, isOnlySlow }) =>
+        needsAttention && !isOnlySlow && !(lacksOnlyReplica && problems.handOvers.isRecent(kind, name)),
     );
-    return { findings: [...(found?.findings ?? []), ...troubled.map(findingOf)], gaps, jobs };
+    return { findings: [...(found?.findings ?? []), ...troubled.map((each) => findingOf(each, problems))], gaps, jobs };
   }
 
   private mayRead(principal: Principal): (finding: Finding) => boolean {
@@ -117,14 +117,18 @@ export class ProblemSource {
   }
 }
 
-function findingOf(summary: Summary): Finding {
-  const { kind, name, causes } = summary;
+function findingOf(summary: Summary, problems: NodeService['problems']): Finding {
+  const { kind, name, causes, repair = {} } = summary;
   const [cause = 'its records cannot be read', ...details] = causes;
   return {
     kind: kind === 'job' ? kind : 'partitions',
     name,
     needs: rangesToRead(summary).map((range) => ({ permission: 'read', range })),
-    describe: () => ({ cause, ...adviceOf(summary, details) }),
+    describe: (may) => {
+      // Another run would wait for the same lock, beside the first.
+      const remedy = 'hungToken' in repair ? problems.whatHolderAwaits(CRON_CLAIMS + name, may) : null;
+      return { cause, ...adviceOf(remedy === null ? summary : { ...summary, repair: { remedy } }, details) };
+    },
   };
 }
 
@@ -140,11 +144,12 @@ function adviceOf(
       details: [...details, "the command runs it again; if the fault is in the job's code or lasts, fix that first"],
       command: rerun,
     };
+  const unlock = commandLine('unlock', CRON_CLAIMS + name, `--fencing-token ${repair.hungToken}`);
+  const next = repair.isResumed
+    ? 'a replica then catches up by itself'
+    : 'then runs the latest fire time that needs it, which may be a later one';
   return {
-    details: [
-      ...details,
-      'the command takes the lock from that run and starts another, so do not use it on a run that is only slow',
-    ],
-    command: `${commandLine('unlock', CRON_CLAIMS + name, `--fencing-token ${repair.hungToken}`)}; ${rerun}`,
+    details: [...details, `the command takes the lock from that run, and ${next}; do not use it on a slow run`],
+    command: repair.isResumed ? unlock : `${unlock}; ${rerun}`,
   };
 }

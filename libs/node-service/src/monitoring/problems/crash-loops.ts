@@ -1,6 +1,5 @@
 import { eachInSteps, type Steps } from '@latchkey/scheduler';
 import { prefixRange, type ApplyResult, type Key, type LeaseId } from '@latchkey/state-machine';
-import { lastWriteTo } from '../../config/readers/reader-status.js';
 import { namespaceOfPrefix } from '../../config/readers/wire-rollout.js';
 import { keysWithHistory } from '../../kv/pages.js';
 import { lastInstanceOf } from '../../wire/wire-instance.js';
@@ -27,12 +26,19 @@ type Loop = {
   readonly count: number;
   readonly sureAtMs: number;
 };
-type Change = { readonly key: Key; readonly revision: number; readonly atMs: number };
+type Change = { readonly key: Key; readonly atMs: number };
+type Span = Pick<Life, 'fromMs' | 'diedAtMs'>;
+
+/** A session's last renewal may be that much earlier than its death. */
+const RENEWAL_MARGIN_MS = 5_000;
+const lengthOf = ({ fromMs, diedAtMs }: Span): number => Math.max(0, diedAtMs - fromMs);
 
 /** Services that accept their settings and then die, again and again. Their sessions expire, because nothing closes them. */
 export class CrashLoops {
   /** By namespace and service. */
   private readonly loops = new Map<string, Loop>();
+  /** The longest life that has ended, by namespace and service. */
+  private readonly longest = new Map<string, Span>();
   private readonly ttlsMs = new Map<LeaseId, number>();
 
   constructor(private readonly parts: SettingParts) {}
@@ -44,9 +50,14 @@ export class CrashLoops {
       const lease = change.leaseId;
       if (change.type === 'granted') this.ttlsMs.set(lease, change.ttlMs);
       if (change.type !== 'ended') continue;
-      const diedAtMs = untilMs - (this.ttlsMs.get(lease) ?? 0);
-      for (const prefix of change.reason === 'expired' ? reader.readers.lastPrefixesOf(lease) : [])
-        this.died(prefix, { lease, fromMs: sessionStartsMs.get(lease) ?? 0, diedAtMs, untilMs });
+      const hasExpired = change.reason === 'expired';
+      const diedAtMs = untilMs - (hasExpired ? (this.ttlsMs.get(lease) ?? 0) : 0);
+      for (const prefix of reader.readers.lastPrefixesOf(lease)) {
+        const life = { lease, fromMs: sessionStartsMs.get(lease) ?? 0, diedAtMs, untilMs };
+        const id = this.idOf(prefix, lease);
+        if (lengthOf(life) >= lengthOf(this.longest.get(id) ?? life)) remember(this.longest, id, life);
+        if (hasExpired) this.died(prefix, life);
+      }
       this.ttlsMs.delete(lease);
     }
   }
@@ -70,8 +81,12 @@ export class CrashLoops {
     return findings;
   }
 
+  private idOf(prefix: string, lease: LeaseId): string {
+    return `${prefix}\0${serviceOf(this.parts.reader, lease)}`;
+  }
+
   private died(prefix: string, life: Life): void {
-    const id = `${prefix}\0${serviceOf(this.parts.reader, life.lease)}`;
+    const id = this.idOf(prefix, life.lease);
     const loop = this.loops.get(id);
     const isOngoing = loop !== undefined && life.untilMs - loop.last.untilMs < REMEMBERED_MS;
     // A deploy that kills its replicas ends many sessions too, but none that has begun since.
@@ -92,14 +107,30 @@ export class CrashLoops {
     });
   }
 
+  /** A script that exits without closing its client looks like a crash, but has never run for longer. */
+  private hasRunLonger({ prefix, last }: Loop, changes: readonly Change[]): boolean {
+    const { reader, clock, sessionStartsMs } = this.parts;
+    const id = this.idOf(prefix, last.lease);
+    const running = [...reader.readers.inNamespace(prefix)].flatMap(({ leaseId }) => {
+      const fromMs = sessionStartsMs.get(leaseId) ?? 0;
+      return fromMs < last.fromMs && this.idOf(prefix, leaseId) === id ? { fromMs, diedAtMs: clock.wallTimeMs() } : [];
+    });
+    return [this.longest.get(id) ?? last, ...running].some(
+      (life) =>
+        lengthOf(life) >= SHORT_LIFE_MS ||
+        (lengthOf(life) > 2 * lengthOf(last) + RENEWAL_MARGIN_MS &&
+          changes.some(({ atMs }) => life.fromMs < atMs && atMs < life.diedAtMs + RENEWAL_MARGIN_MS)),
+    );
+  }
+
   /** Leaves out the settings that were created before the service ran, as at its first start. */
   private *changesBefore({ prefix, first, sureAtMs }: Loop): Steps<readonly Change[]> {
     const { reader } = this.parts;
     const changes: Change[] = [];
     yield* eachInSteps(keysWithHistory(reader, prefix), (key) => {
-      for (const { modRevision: revision, updatedAtMs: atMs, isFirst } of reader.configHistory.versions(key))
+      for (const { updatedAtMs: atMs, isFirst } of reader.configHistory.versions(key))
         if (atMs <= sureAtMs && first.untilMs - atMs < MAX_SUSPECT_AGE_MS && (!isFirst || atMs > first.fromMs))
-          changes.push({ key, revision, atMs });
+          changes.push({ key, atMs });
     });
     const earlier = changes.filter(({ atMs }) => atMs <= first.untilMs);
     const whileRunning = earlier.filter(({ atMs }) => atMs > first.fromMs);
@@ -109,15 +140,13 @@ export class CrashLoops {
   }
 
   /** Null if no change precedes the loop, or no process has died since one of them was corrected. */
-  private findingOf({ prefix, first, last }: Loop, changes: readonly Change[]): Finding | null {
+  private findingOf(loop: Loop, changes: readonly Change[]): Finding | null {
     const { reader } = this.parts;
-    const [change] = changes;
+    const { prefix, last } = loop;
     const changedAtMs = ({ key }: Change): number => reader.configHistory.versions(key).at(-1)?.updatedAtMs ?? 0;
-    if (change === undefined || changes.some((each) => changedAtMs(each) > last.fromMs)) return null;
+    if (changes.length === 0 || changes.some((each) => changedAtMs(each) > last.fromMs)) return null;
+    if (!this.hasRunLonger(loop, changes)) return null;
     const name = namespaceOfPrefix(prefix);
-    const isClear =
-      first.untilMs - change.atMs < REMEMBERED_MS &&
-      changes.every(({ key, revision }) => revision === change.revision && lastWriteTo(reader, key) === revision);
     const keys = changes.map(({ key }) => key);
     const describe: Finding['describe'] = () => ({
       cause: 'instances accept the stored settings, but have kept dying since a change',
@@ -125,9 +154,9 @@ export class CrashLoops {
         `the last one was ${instanceOrLease(lastInstanceOf(reader, last.lease), last.lease)}; see its log`,
         `changed before that: ${keysText(prefix, keys)}`,
       ],
-      ...(isClear
-        ? { command: commandLine('config undo', name, `--revision ${change.revision}`) }
-        : { command: commandLine('config list', name), remedy: 'correct the setting or the code that the log blames' }),
+      // Nothing shows that the change is the cause, so no command takes it back.
+      command: commandLine('config list', name),
+      remedy: 'correct the setting or the code that the log blames; a script must close its client before it exits',
     });
     return { kind: 'setting', name, needs: [{ permission: 'read', range: prefixRange(prefix) }], describe };
   }

@@ -1,4 +1,4 @@
-import { PROBLEM_AFTER_MS } from '@latchkey/contracts';
+import { isLockOfJob, PROBLEM_AFTER_MS } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import type { QueueEntryInfo, StateReader } from '@latchkey/state-machine';
 import type { LockView } from '../../locks/lock-view.js';
@@ -12,15 +12,20 @@ type Parts = { readonly reader: StateReader; readonly clock: Clock; readonly loc
 /** Its name is a byte string. */
 export type Claim = Pick<QueueEntryInfo, 'leaseId' | 'record' | 'holding'> & { readonly name: string };
 
-/** The exclusive locks that a holder's session has asked for since, and has not released. */
-function laterClaims({ reader }: Parts, { leaseId, record }: Claim): readonly Claim[] {
+/** The exclusive locks that a holder's session has asked for since, and has not released. With `isAnyKind`, all locks. */
+function laterClaims({ reader }: Parts, { leaseId, record }: Claim, isAnyKind = false): readonly Claim[] {
   const claims: Claim[] = [];
   let count = 0;
   for (const key of reader.leaseKeys(leaseId) ?? []) {
     if (++count > MAX_SEARCHED_KEYS) return [];
     const name = lockOfKey(key);
     if (name === null) continue;
-    const entry = reader.queueEntry('locks', name, leaseId);
+    const entry = reader.queueEntry(
+      'locks',
+      name,
+      leaseId,
+      isAnyKind ? reader.queueKeyDetails(key)?.caller : undefined,
+    );
     if (entry?.record.key === key && entry.record.createRevision > record.createRevision)
       claims.push({ name, leaseId, record: entry.record, holding: entry.holding });
   }
@@ -44,6 +49,16 @@ export function cycleOf(parts: Parts, start: Claim, isStuck: (name: string) => b
     holder = { ...next, name: awaited.name };
   }
   return [];
+}
+
+/** The lock for which a holder's session has waited during most of the hold, or for a minute. */
+export function awaitedBy(parts: Parts, holder: Claim): Claim | undefined {
+  const nowMs = parts.clock.wallTimeMs();
+  const longMs = Math.min((nowMs - parts.locks.grantedAtMs(holder.name, holder)) / 2, PROBLEM_AFTER_MS);
+  return laterClaims(parts, holder, true).find(
+    ({ name, holding, record }) =>
+      !holding && (!isLockOfJob(name) || name.startsWith('once/')) && nowMs - record.updatedAtMs >= longMs,
+  );
 }
 
 /** The lock that a holder's session has just got after a long wait, which may be all that had kept it. */

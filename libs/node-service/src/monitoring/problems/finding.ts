@@ -29,10 +29,10 @@ export function firstOf<Item>(items: readonly Item[], text: (item: Item) => stri
 }
 
 /** Sets an entry, and drops the oldest one beyond a limit. */
-export function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
+export function remember<Value>(map: Map<string, Value>, key: string, value: Value, limit = MAX_REMEMBERED): void {
   map.delete(key);
   map.set(key, value);
-  if (map.size > MAX_REMEMBERED) map.delete(map.keys().next().value ?? '');
+  if (map.size > limit) map.delete(map.keys().next().value ?? '');
 }
 
 /** A command line for bash, zsh and fish. A name that looks like a flag comes after `--`. */

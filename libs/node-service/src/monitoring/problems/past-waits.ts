@@ -1,6 +1,12 @@
 import type { ApplyResult, KeyRecord, StateReader } from '@latchkey/state-machine';
+import { remember } from './finding.js';
+import { extended, type Streak } from './streaks.js';
 
 const LOCKS = 'locks/';
+const MAX_LOSERS = 100;
+
+/** A session's failures since its last grant, behind `holdCount` holds, of which the last has `token`. */
+type Losses = Streak & { readonly holdCount: number; readonly token: number };
 
 /** What a lock's queue no longer shows, in ms since 1970. */
 export type Past = {
@@ -10,6 +16,8 @@ export type Past = {
   triedAtMs: number;
   /** The latest grant to a holder that has left before an earlier one. */
   grantedAtMs: number;
+  /** By session. */
+  losers?: Map<string, Losses>;
 };
 
 const nameOf = (key: string): string => key.slice(LOCKS.length, key.lastIndexOf('/'));
@@ -25,6 +33,8 @@ export const isReader = (reader: StateReader, { key }: KeyRecord): boolean =>
  * leaves the queue by a log entry, so every node sees it, whichever node and API it has used.
  */
 export class PastWaits {
+  /** By lock: when a session in its queue last expired. */
+  readonly expiredAtMs = new Map<string, number>();
   private readonly byName = new Map<string, Past>();
   /** The holders whose refusals were noted in this second. Callers may try a lock thousands of times in one. */
   private readonly noted = new Set<string>();
@@ -36,10 +46,14 @@ export class PastWaits {
     return this.byName.get(name);
   }
 
-  applied({ revisions }: ApplyResult, proposedAtMs: number): void {
+  applied({ revisions, leaseChanges }: ApplyResult, proposedAtMs: number): void {
+    const hasExpired = leaseChanges.some((each) => each.type === 'ended' && each.reason === 'expired');
     for (const { events } of revisions)
-      for (const event of events)
-        if (event.type === 'delete' && event.key.startsWith(LOCKS)) this.left(event.previous, proposedAtMs);
+      for (const event of events) {
+        if (event.type !== 'delete' || !event.key.startsWith(LOCKS)) continue;
+        this.left(event.previous, proposedAtMs);
+        if (hasExpired) remember(this.expiredAtMs, nameOf(event.key), proposedAtMs);
+      }
   }
 
   refused({ outcomes }: ApplyResult, proposedAtMs: number): void {
@@ -66,6 +80,17 @@ export class PastWaits {
     if (first !== undefined && first === (token ?? first)) this.pastOf(name)[field] = atMs;
   }
 
+  /** A call of this session has failed to get the lock. */
+  lost(name: string, lease: string, atMs: number): void {
+    const token = this.reader.queue('locks', name, 1)[0]?.record.createRevision;
+    if (token === undefined) return;
+    const losers = (this.pastOf(name).losers ??= new Map<string, Losses>());
+    const before = losers.get(lease);
+    const streak = extended(before, atMs);
+    const holdCount = before !== undefined && streak.count > 1 ? before.holdCount + Number(token !== before.token) : 1;
+    remember(losers, lease, { ...streak, holdCount, token }, MAX_LOSERS);
+  }
+
   private left({ key, createRevision: token, leaseId }: KeyRecord, atMs: number): void {
     if (leaseId === null) return;
     const { reader } = this;
@@ -76,6 +101,8 @@ export class PastWaits {
     // An ordinary hand-over needs no search of the history.
     const wasFirst = front !== undefined && front.record.createRevision > token;
     const hold = wasFirst ? undefined : reader.lockHistory.holds(name).find((each) => each.fencingToken === token);
+    if (wasFirst || hold !== undefined) past.losers?.delete(leaseId);
+    else this.lost(name, leaseId, atMs);
     if (!wasFirst && hold === undefined) past.waitedAtMs = atMs;
     // A caller that has given up might get the lock now, unless it is a writer and the oldest reader is still there.
     else if (wasFirst || front === undefined || !isReader(reader, front.record))

@@ -1,19 +1,22 @@
 import type { Clock, Timer } from '@latchkey/replica';
 import type { Steps } from '@latchkey/scheduler';
-import type { LeaseId } from '@latchkey/state-machine';
+import { queueNeed, type LeaseId } from '@latchkey/state-machine';
+import type { Guard } from '../../auth/principal.js';
 import type { ClusterNode } from '../../cluster/cluster-node.js';
 import { queueNames } from '../../kv/pages.js';
 import type { LockView } from '../../locks/lock-view.js';
-import { bytesOfText } from '../../wire/key-text.js';
+import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
 import { ClientReports } from './client-reports.js';
 import { CrashLoops } from './crash-loops.js';
+import { awaitedBy } from './deadlocks.js';
+import { failingLock } from './failing-locks.js';
 import { failedStarts } from './failed-starts.js';
 import type { Finding } from './finding.js';
 import { HandOvers } from './hand-overs.js';
 import { idleElections } from './idle-elections.js';
 import { LeaderTerms } from './leader-terms.js';
 import { PastWaits } from './past-waits.js';
-import { overrunLock, stuckLock, type LockParts } from './stuck-locks.js';
+import { stuckLock, type LockParts } from './stuck-locks.js';
 import { casesOf, isRejecting, settingFinding, type SettingParts } from './unused-settings.js';
 
 const SAMPLE_MS = 5_000;
@@ -104,7 +107,17 @@ export class ProblemFinder {
 
   /** Whether the list has this lock. @param name as a byte string */
   hasLock(name: string): boolean {
-    return (stuckLock(this.parts, name) !== null && this.isSettled()) || overrunLock(this.parts, name) !== null;
+    return (stuckLock(this.parts, name) !== null && this.isSettled()) || failingLock(this.parts, name) !== null;
+  }
+
+  /** A remedy for a hold whose process only waits for another lock. Null if it does not. */
+  whatHolderAwaits(lock: string, may: Guard['may']): string | null {
+    const name = bytesOfText(lock);
+    const [holder] = this.parts.reader.queue('locks', name, 1);
+    const awaited = holder && awaitedBy(this.parts, { ...holder, name })?.name;
+    if (awaited === undefined) return null;
+    const which = may(queueNeed('read', 'locks', awaited)) ? `the lock ${textOfBytes(awaited)}` : 'another lock';
+    return `its process waits for ${which}, so free that one first`;
   }
 
   *find(): Steps<Findings> {
@@ -121,8 +134,9 @@ export class ProblemFinder {
       isUnsure ||= finding !== null && !isSettled;
       yield finding === null ? 1 : undefined;
     }
-    for (const name of parts.reports.overruns.keys()) {
-      const finding = overrunLock(parts, name);
+    const { overruns, mismatches } = parts.reports;
+    for (const name of new Set([...overruns.keys(), ...mismatches.keys(), ...parts.waits.expiredAtMs.keys()])) {
+      const finding = failingLock(parts, name);
       if (finding !== null && !(isSettled && stuckLock(parts, name) !== null)) findings.push(finding);
       yield finding === null ? 1 : undefined;
     }

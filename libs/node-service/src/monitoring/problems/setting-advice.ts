@@ -1,7 +1,8 @@
 // Which settings to take back. A harmless change that came with a bad one must stay.
 import type { Key, Reader, StateReader } from '@latchkey/state-machine';
+import { keysOfView, lastWriteTo } from '../../config/readers/reader-status.js';
 import { namespaceOfPrefix } from '../../config/readers/wire-rollout.js';
-import { isSame } from '../../config/settings/json-values.js';
+import { fieldAt, isSame, isSecret, parsed, type Value } from '../../config/settings/json-values.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { commandLine, firstOf } from './finding.js';
 
@@ -10,6 +11,21 @@ export const MAX_SUSPECT_AGE_MS = 86_400_000;
 /** A reader may see writes that are closer together as one. */
 const SEEN_APART_MS = 1_000;
 const MAX_RESTORED_KEYS = 20;
+
+/** The paths in the SDK's text for a schema's violations. */
+const VIOLATED_PATH = /(?:invalid configuration:|;) (\S*): /g;
+
+/** `before`: its value at the revision to go back to, or undefined if the history has lost it. */
+type Change = { readonly key: Key; readonly before: Value | undefined; readonly now: Value };
+
+/** The writes to one layer of a reader's settings since the revision that it has accepted. Infinity if there are none. */
+export type Writes = {
+  readonly prefix: string;
+  readonly keys: Set<Key>;
+  firstRevision: number;
+  firstAtMs: number;
+  lastRevision: number;
+};
 
 const wordsOf = (text: string): readonly string[] => text.match(/[\w-]+/g) ?? [];
 
@@ -29,11 +45,44 @@ export function namedBy<Setting extends { readonly prefix: string; readonly key:
   return whole.length > 0 ? whole : named;
 }
 
-/** The command that restores the settings that a reader rejects, of those changed after `revision`. Null if no fact tells which. */
+/** Whether a running reader has accepted the present value of one of these keys. */
+function isAccepted(state: StateReader, prefix: string, isMeant: (key: Key) => boolean): boolean {
+  return [...state.readers.byView(prefix)].some((view) => {
+    const [reader] = [...view.values()]
+      .filter(({ revision, rejectedRevision }) => rejectedRevision <= revision)
+      .sort((one, other) => other.revision - one.revision);
+    if (reader === undefined) return false;
+    return [...keysOfView(state, prefix, reader)].some(
+      (key) => isMeant(key) && lastWriteTo(state, key) <= reader.revision,
+    );
+  });
+}
+
+/** Whether taking these changes back touches each path that the reader's schema has refused. */
+function coversViolations({ reason }: Reader, prefix: string, changes: readonly Change[]): boolean {
+  if (!reason.includes('invalid configuration: ')) return true;
+  return [...reason.matchAll(VIOLATED_PATH)].every(([, text = '']) => {
+    const path = text.split('/').filter(Boolean);
+    return changes.some(({ key, before, now }) => {
+      const names = key.slice(prefix.length).split('/');
+      if (names.some((name, index) => name !== (path[index] ?? name))) return false;
+      const inside = path.slice(names.length);
+      return inside.length === 0 || isSecret(now) || !isSame(fieldAt(before, inside), fieldAt(now, inside));
+    });
+  });
+}
+
+/** Later writes to other fields of such a value would be lost with the bad one. */
+const hasFields = (value: Value): boolean => value !== null && (isSecret(value) || typeof parsed(value) === 'object');
+
+/**
+ * The command that restores the settings that a reader rejects, of those changed after `revision`. Null if no fact tells
+ * which, if it would change more than the bad value, or if the reader would still fail.
+ */
 export function restoring(
   state: StateReader,
   reader: Reader,
-  { prefix, keys }: { readonly prefix: string; readonly keys: ReadonlySet<Key> },
+  { prefix, keys, firstRevision, lastRevision }: Writes,
   revision: number,
 ): string | null {
   const changed = [...keys]
@@ -42,10 +91,18 @@ export function restoring(
       const [first, ...later] = versions.filter(({ modRevision }) => modRevision > revision);
       if (first === undefined) return [];
       const before = first.isFirst ? null : versions[versions.indexOf(first) - 1]?.value;
-      const isRestored = before !== undefined && isSame(before, (later.at(-1) ?? first).value);
-      return isRestored ? [] : { prefix, key, first, isOnce: before !== undefined && later.length === 0 };
+      const now = (later.at(-1) ?? first).value;
+      const isRestored = before !== undefined && isSame(before, now);
+      return isRestored ? [] : { prefix, key, first, before, now, isOnce: before !== undefined && later.length === 0 };
     })
     .sort((one, other) => one.first.modRevision - other.first.modRevision);
+  // A running reader has accepted all that the command goes back to.
+  const isEnough = (changes: readonly Change[]): boolean =>
+    reader.revision > 0 || coversViolations(reader, prefix, changes);
+  if (firstRevision === lastRevision)
+    return isEnough(changed) && !isAccepted(state, prefix, (key) => lastWriteTo(state, key) === lastRevision)
+      ? commandLine('config undo', namespaceOfPrefix(prefix), `--revision ${lastRevision}`)
+      : null;
   const [oldest, next] = changed;
   // A running reader has rejected the first change after its revision, whatever came later.
   const isSeenAlone =
@@ -58,6 +115,10 @@ export function restoring(
     named.length > 0
       ? named
       : changed.slice(0, (next === undefined && (reader.revision > 0 || keys.size === 1)) || isSeenAlone ? 1 : 0);
+  const isHarmful =
+    blamed.some(({ isOnce, now }) => !isOnce && hasFields(now)) ||
+    isAccepted(state, prefix, (key) => blamed.some((each) => each.key === key));
+  if (isHarmful || !isEnough(blamed)) return null;
   const commands = blamed.slice(0, MAX_RESTORED_KEYS).map(({ key, first, isOnce }) => {
     const name = `${namespaceOfPrefix(prefix)}/${textOfBytes(key.slice(prefix.length))}`;
     return isOnce

@@ -1,6 +1,6 @@
 import { isLockOfJob, PROBLEM_AFTER_MS, STALLED_LABEL, type Problem } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
-import { queueNeed, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
+import { leaseId, queueNeed, type QueueEntryInfo, type StateReader } from '@latchkey/state-machine';
 import { formatDuration } from '@latchkey/text';
 import type { Guard } from '../../auth/principal.js';
 import { lastInstanceOf } from '../../wire/wire-instance.js';
@@ -11,6 +11,7 @@ import { cycleOf, freedBy, type Claim } from './deadlocks.js';
 import { commandLine, FAILURES_IN_A_ROW, firstOf, instanceOrLease, REMEMBERED_MS, type Finding } from './finding.js';
 import type { LeaderTerms } from './leader-terms.js';
 import { isReader, type PastWaits } from './past-waits.js';
+import { isLasting } from './streaks.js';
 
 const MAX_OWNER_CHARACTERS = 200;
 const ONCE = 'once/';
@@ -19,6 +20,9 @@ const UNUSUAL_FACTOR = 10;
 const MIN_USUAL_HOLDS = 3;
 const MAX_EVICTIONS = 20;
 const LONE_ONCE_MS = 600_000;
+/** On a lock that does change hands, a shorter wait or fewer failures of one client may be ordinary contention. */
+const LONG_WAIT_MS = 300_000;
+const MANY_FAILURES = 10;
 
 export type LockParts = {
   readonly reader: StateReader;
@@ -32,17 +36,17 @@ export type LockParts = {
 };
 
 /** Jobs and groups have entries of their own. */
-const isExempt = ({ longHolds }: LockParts, name: string): boolean =>
+export const isExempt = ({ longHolds }: LockParts, name: string): boolean =>
   (isLockOfJob(name) && !name.startsWith(ONCE)) || longHolds.some((each) => name.startsWith(each));
 
 /** A `runOnce` has no `maxHoldMs`, so a hold of its lock fails only by a throw. */
-const isLockOfOnce = (name: string): boolean => name.startsWith(ONCE);
+export const isLockOfOnce = (name: string): boolean => name.startsWith(ONCE);
 
 /** The token keeps a command that is pasted late from evicting a healthy successor. */
 const unlock = ({ name, record }: Claim): string =>
   commandLine('unlock', textOfBytes(name), `--fencing-token ${record.createRevision}`);
 
-function findingOf(name: string, describe: Finding['describe']): Finding {
+export function findingOf(name: string, describe: Finding['describe']): Finding {
   const isOnce = isLockOfOnce(name);
   const needs = [queueNeed('read', 'locks', name)];
   return {
@@ -53,27 +57,59 @@ function findingOf(name: string, describe: Finding['describe']): Finding {
   };
 }
 
-/**
- * The lock's problem, if a hold has kept callers out for a minute, and one waits or has lately failed.
- * Null at once for a lock that no other caller wants. @param name as a byte string
- */
+type Holders = readonly [QueueEntryInfo, ...QueueEntryInfo[]];
+
+/** The lock's problem, if its holders keep callers out. Null at once for a lock that no other caller wants. @param name as a byte string */
 export function stuckLock(parts: LockParts, name: string): Finding | null {
-  const { reader, clock, locks, waits } = parts;
-  const length = reader.queueLength('locks', name);
+  const { reader, waits } = parts;
   const isOnce = isLockOfOnce(name);
-  if (length < (waits.of(name) === undefined && !isOnce ? 2 : 1) || isExempt(parts, name)) return null;
+  if (reader.queueLength('locks', name) < (waits.of(name) === undefined && !isOnce ? 2 : 1) || isExempt(parts, name))
+    return null;
+  const [first, ...others] = holdersOf(reader, name);
+  // Without a holder, a `lockAll` at the front waits for another lock, and that one has the problem, if any has.
+  if (first === undefined || reader.queueKeyDetails(first.record.key)?.terms.ttlMs !== undefined) return null;
+  const holders: Holders = [first, ...others];
+  return hungHold(parts, name, holders) ?? (isOnce ? null : crowdedLock(parts, name, holders));
+}
+
+/** The lock changes hands, but too slowly for some caller. No release would end that. */
+function crowdedLock({ reader, clock, locks, waits }: LockParts, name: string, holders: Holders): Finding | null {
   const nowMs = clock.wallTimeMs();
-  const holders = holdersOf(reader, name);
+  const waiter = reader.queue('locks', name, holders.length + 1)[holders.length];
+  const waitedMs = nowMs - (waiter?.record.updatedAtMs ?? nowMs);
+  const loser = [...(waits.of(name)?.losers ?? [])].find(
+    ([lease, losses]) =>
+      losses.holdCount >= FAILURES_IN_A_ROW &&
+      isLasting(losses, MANY_FAILURES, nowMs) &&
+      !holders.some((each) => each.leaseId === lease),
+  );
+  const lease = loser === undefined ? (waitedMs < LONG_WAIT_MS ? undefined : waiter?.leaseId) : leaseId(loser[0]);
+  if (lease === undefined) return null;
+  const fate =
+    loser === undefined
+      ? `has waited for ${formatDuration(waitedMs)}`
+      : `has failed to get it in every call for ${formatDuration(nowMs - loser[1].sinceMs)}`;
+  return findingOf(name, () => ({
+    cause: `it changes hands, but ${instanceOrLease(lastInstanceOf(reader, lease), lease)} ${fate}`,
+    details: firstOf(holders, (holder) => holderText(locks, name, holder)),
+    command: commandLine('locks', textOfBytes(name), '--history'),
+    remedy: 'shorten the holds, or run fewer callers; if such waits are normal, add the lock to LATCHKEY_LONG_HOLDS',
+  }));
+}
+
+/** A hold has kept callers out for a minute, and one waits or has lately failed. */
+function hungHold(parts: LockParts, name: string, holders: Holders): Finding | null {
+  const { reader, clock, locks } = parts;
+  const isOnce = isLockOfOnce(name);
+  const nowMs = clock.wallTimeMs();
   const isOld = (entry: QueueEntryInfo): boolean => nowMs - locks.grantedAtMs(name, entry) >= PROBLEM_AFTER_MS;
   const [first] = holders;
-  // Without a holder, a `lockAll` at the front waits for another lock, and that one has the problem, if any has.
-  if (first === undefined || !isOld(first) || reader.queueKeyDetails(first.record.key)?.terms.ttlMs !== undefined)
-    return null;
+  if (!isOld(first)) return null;
   // One reader keeps all writers out, however many others come and go.
   const isShared = isReader(reader, first.record);
   const sinceMs = isShared ? locks.grantedAtMs(name, first) : lastGrantMs(parts, name, holders.at(-1) ?? first);
   if (nowMs - sinceMs < PROBLEM_AFTER_MS) return null;
-  const waiterCount = length - holders.length;
+  const waiterCount = reader.queueLength('locks', name) - holders.length;
   const waiting =
     waiterCount === 0
       ? failureText(parts, name, sinceMs)
@@ -157,38 +193,6 @@ function failureText({ reader, clock, waits }: LockParts, name: string, sinceMs:
   const longestMs = Math.max(...usual.map(({ fromMs, untilMs }) => untilMs - fromMs));
   if (usual.length < MIN_USUAL_HOLDS || nowMs - sinceMs < UNUSUAL_FACTOR * longestMs) return null;
   return `a caller was refused ${formatDuration(nowMs - triedAtMs)} ago; earlier holds took less than ${formatDuration(longestMs + 1_000)}`;
-}
-
-/** The lock's problem, if its last holders have all reached `maxHoldMs`, or thrown in `runOnce`. @param name as a byte string */
-export function overrunLock(parts: LockParts, name: string): Finding | null {
-  const { reader, clock, reports } = parts;
-  const overruns = reports.overruns.get(name);
-  if (overruns === undefined || clock.wallTimeMs() - overruns.atMs >= REMEMBERED_MS || isExempt(parts, name))
-    return null;
-  const holds = reader.lockHistory.holds(name);
-  const inTime = holds.findLastIndex(
-    ({ fencingToken, reason }) => reason === 'released' && !overruns.tokens.includes(fencingToken),
-  );
-  const failed = holds
-    .slice(inTime + 1)
-    .filter(({ reason }) => reason === 'released' || reason === 'maxHoldMs')
-    .reverse();
-  if (failed.length < FAILURES_IN_A_ROW) return null;
-  return findingOf(name, () => ({
-    cause: isLockOfOnce(name)
-      ? `its last ${failed.length} runs have all thrown an error`
-      : `its last ${failed.length} holders have all reached maxHoldMs`,
-    details: failed
-      .slice(0, FAILURES_IN_A_ROW)
-      .map(
-        ({ entryId: { leaseId }, fromMs, untilMs, fencingToken }) =>
-          `held for ${formatDuration(untilMs - fromMs)} by ${instanceOrLease(lastInstanceOf(reader, leaseId), leaseId)} (token ${fencingToken})`,
-      ),
-    command: commandLine('locks', textOfBytes(name), '--history'),
-    remedy: isLockOfOnce(name)
-      ? 'fix the error, which the logs of these instances show'
-      : 'fix what makes the work hang, or raise maxHoldMs',
-  }));
 }
 
 /** The holders are at the front, and the waiters behind them may be many. */

@@ -17,7 +17,7 @@ import { shownReason } from '../../config/readers/shown-reason.js';
 import { namespaceOfPrefix } from '../../config/readers/wire-rollout.js';
 import type { ClientReports } from './client-reports.js';
 import { commandLine, firstOf, instanceOrLease, type Finding } from './finding.js';
-import { keysText, restoring } from './setting-advice.js';
+import { keysText, restoring, type Writes } from './setting-advice.js';
 
 /** These releases do not withhold a message that may quote a secret. */
 const QUOTING_SDK = /^0\.[1-3]\./;
@@ -32,14 +32,6 @@ export type SettingParts = {
   readonly sessionStartsMs: ReadonlyMap<LeaseId, number>;
 };
 
-/** The writes to one layer of a reader's settings since the revision that it has accepted. Infinity if there are none. */
-type Writes = {
-  readonly prefix: string;
-  readonly keys: Set<Key>;
-  firstRevision: number;
-  firstAtMs: number;
-  lastRevision: number;
-};
 type ChangedKeys = ReadonlyMap<string, ReadonlySet<Key>>;
 /** With `isStart`, the instance is gone, and `writes` has only those that are suspected. */
 export type Case = { readonly reader: Reader; readonly writes: Writes; readonly isStart?: true };
@@ -174,12 +166,9 @@ export function settingFinding(
     details.push(
       `changed since revision ${revision}${isStart ? '' : ', which was accepted'}: ${keysText(prefix, writes.keys)}`,
     );
-    const undo =
-      writes.firstRevision === writes.lastRevision
-        ? commandLine('config undo', name, `--revision ${writes.lastRevision}`)
-        : restoring(state, reader, writes, revision);
+    const undo = restoring(state, reader, writes, revision);
     if (undo !== null) return { cause, details, command: undo };
-    const remedy = 'find the bad one among these settings, and store a value that they accept';
+    const remedy = 'find the bad one among these settings, and store values that all their readers accept';
     return { cause, details, command: commandLine('config diff', name, `--from ${revision}`), remedy };
   };
   return { kind: 'setting', name, needs: [{ permission: 'read', range: prefixRange(prefix) }], describe };
