@@ -59,7 +59,7 @@ it('a running service keeps its password when that becomes secret, and one that 
   const { revision } = await config.set('db', { host: 'b' });
   await Promise.all([user, plain, strict].map((live) => live.sync(revision)));
   expect([[...applied], user.value.password]).toEqual([['correct-horse'], 'correct-horse']);
-  expect(JSON.stringify([plain.value, strict.value])).toBe('[{"host":"b"},{"host":"b"}]');
+  expect([plain.value.host, JSON.stringify(strict.value)]).toEqual(['b', '{"host":"b"}']);
   expect(() => plain.value.password).toThrow(REFUSAL);
 });
 
@@ -68,7 +68,7 @@ it('a read of a secret fails, and a list or a watch gives a value that cannot be
   for (const view of [config, latchkey.layers(['base', config.namespace])]) {
     await expect(view.get('db/password')).rejects.toMatchObject({ code: 'SECRET_UNAVAILABLE', message: REFUSAL });
     const merged = (await view.get<{ host: string }>('db'))?.value;
-    expect(JSON.stringify(merged)).toBe('{"host":"a"}');
+    expect(merged?.host).toBe('a');
     const watch = view.watch<string>('db/password');
     await watch.opened;
     await config.set('db/password', 'battery-staple', { secret: true });
@@ -78,9 +78,13 @@ it('a read of a secret fails, and a list or a watch gives a value that cannot be
     for (const value of [entry?.value, change?.value, change?.previous]) {
       expect(() => `${value}`).toThrow(REFUSAL);
       expect(() => value?.length).toThrow(REFUSAL);
-      expect([JSON.stringify({ value }), inspect(value)]).toEqual(['{}', '[secret db/password]']);
+      expect([JSON.stringify(value), inspect(value)]).toEqual([
+        expect.stringContaining(REFUSAL),
+        '[secret db/password]',
+      ]);
     }
-    await expect(config.set('copy', entry?.value)).rejects.toThrow(/JSON|secret/);
+    for (const value of [entry?.value, { nested: entry?.value }, JSON.parse(JSON.stringify([entry?.value]))])
+      await expect(config.set('copy', value)).rejects.toThrow(REFUSAL);
   }
 });
 
@@ -98,12 +102,45 @@ it.each<[string, LiveOptions<object>]>([
       { ...defaults, ...db },
       Object.assign({}, defaults, db),
       { ...defaults, ...Object.fromEntries(Object.keys(db).map((name) => [name, db[name]])) },
+      { ...defaults, ...structuredClone(db) },
+      { ...defaults, ...JSON.parse(JSON.stringify(db)) },
     ]) {
-      expect([copy.host, JSON.stringify(copy)]).toEqual(['a', '{"host":"a"}']);
-      for (const name of ['password', 'key']) expect(() => `${copy[name]}`).toThrow(`db/${name} is a secret`);
+      expect(copy.host).toBe('a');
+      for (const name of ['password', 'key']) {
+        expect(() => `${copy[name]}`).toThrow(/is a secret|to primitive value/);
+        expect(JSON.stringify(copy[name])).toContain(`db/${name} is a secret`);
+      }
     }
     expect(() => db.password).toThrow(REFUSAL);
   }
+});
+
+class Private {
+  @IsString() host!: string;
+  readonly #port = 5432;
+  get address(): string {
+    return `${this.host}:${this.#port}`;
+  }
+}
+class Frozen {
+  declare readonly host: string;
+  constructor(fields: unknown) {
+    Object.freeze(Object.assign(this, fields));
+  }
+  get address(): string {
+    return `${this.host}:5432`;
+  }
+}
+
+it.each<[string, LiveOptions<{ readonly address: string }>]>([
+  ['private members', { validate: Private }],
+  ['frozen fields', { validate: z.unknown().transform((fields) => new Frozen(fields)) }],
+])('an instance with %s works beside a secret that it does not use', async (_name, options) => {
+  const config = await namespaceWith({ secret: true });
+  using live = await config.live('db', options);
+  expect([live.value.address, Object(structuredClone(live.value)).host]).toEqual(['a:5432', 'a']);
+  expect(() => Object(live.value).password).toThrow(REFUSAL);
+  expect(() => String({ password: 'changeme', ...Object(live.value) }.password)).toThrow(REFUSAL);
 });
 
 it('a copy lacks a secret that the validator would drop anyway', async () => {

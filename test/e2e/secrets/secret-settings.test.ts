@@ -103,7 +103,8 @@ describe('reading a secret', () => {
     await using stopped = await ServerCluster.prepare({ size: 1, storage: 'memory' });
     await using offline = await connect({ endpoints: stopped.endpoints, waitForCluster: false });
     using saved = await offline.config(config.namespace).live('db', options);
-    expect(JSON.stringify(saved.value)).toBe(JSON.stringify(lastKnownGoodSecrets ? live.value : { host: 'h' }));
+    const withheld = { host: 'h', password: expect.objectContaining({ 'latchkey:withheld': expect.any(String) }) };
+    expect(JSON.parse(JSON.stringify(saved.value))).toEqual(lastKnownGoodSecrets ? live.value : withheld);
   });
 
   it('takes no other value for a secret, and no ciphertext under another name', async () => {

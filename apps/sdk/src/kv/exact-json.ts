@@ -10,6 +10,9 @@ import { InvalidArgumentError } from '../errors/latchkey-error.js';
 const DOUBLE_DIGITS = 17;
 const MAY_BE_INEXACT = /[\d.]{16}|\d[eE]/;
 
+/** Marks what stands in the place of a secret that was not revealed, and holds the error's message. */
+export const WITHHELD_FIELD = 'latchkey:withheld';
+
 const ADVICE: Readonly<Record<string, string>> = {
   Set: 'pass [...set]',
   Map: 'pass Object.fromEntries(map)',
@@ -65,9 +68,10 @@ function problemOf(value: unknown): string | null {
     case 'String':
     case 'Boolean':
     case 'Array':
-    case 'Object':
     case 'Module':
       return null;
+    case 'Object':
+      return Object.hasOwn(Object(value), WITHHELD_FIELD) ? `was withheld: ${Object(value)[WITHHELD_FIELD]}` : null;
     case 'Undefined':
       return 'is undefined, which JSON cannot hold; pass null';
     case 'Number':

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual, types } from 'node:util';
+import { copiedField } from '../secrets/withheld.js';
 
 export type Path = readonly string[];
 
@@ -20,7 +21,9 @@ const isLiteral = (value: unknown): boolean =>
 function memberOf(parent: unknown, name: string): unknown {
   if (!isLiteral(parent) && types.isMap(parent)) return parent.get(name);
   // A withheld secret throws unless it is read as a copy would.
-  return isContainer(parent) && Object.prototype.propertyIsEnumerable.call(parent, name) ? parent[name] : undefined;
+  return isContainer(parent) && Object.prototype.propertyIsEnumerable.call(parent, name)
+    ? copiedField(parent, name)
+    : undefined;
 }
 
 const namesOf = (value: object): readonly string[] =>

@@ -2,6 +2,7 @@
 import { isFolder } from '@latchkey/config/rules';
 import { SECRET_MASK } from '@latchkey/contracts';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
+import { WITHHELD_FIELD } from '../../kv/exact-json.js';
 import type { RevealOptions } from './reveal.js';
 
 export type MaskOptions = RevealOptions & {
@@ -24,48 +25,67 @@ export function hideField(object: object, name: string, error: () => Error): voi
   Reflect.defineProperty(object, name, { get, enumerable: false, configurable: true });
 }
 
+/** It sorts before any usual name, for code that copies the fields in sorted order. */
+const signalOf = (name: string): string => `(withheld) ${name}`;
+
+const writable = (object: Record<string, unknown>): Record<string, unknown> =>
+  Object.isExtensible(object) ? object : Object.setPrototypeOf({ ...object }, Object.getPrototypeOf(object));
+
 /**
  * Gives the object with a field that throws when it is read. A copy gets a value that cannot be used: it must not fail for a program
- * that needs only the other fields, nor lack the field, which a default would then fill. Only a proxy can tell a copy from a read,
- * because a copy first asks whether the field is enumerable.
+ * that needs only the other fields, nor lack the field, which a default would then fill. A copy shows itself by reading the empty field
+ * that comes just before. A proxy would need no such field, but breaks private members and `structuredClone`.
  */
 export function withheldAt(value: unknown, [name, ...rest]: readonly string[], error: () => Error): unknown {
   if (name === undefined || Object.prototype.toString.call(value) !== '[object Object]') return value;
-  const object: Record<string, unknown> = Object.isFrozen(value) ? { ...Object(value) } : value;
-  if (rest.length > 0)
-    return Object.hasOwn(object, name)
-      ? Object.assign(object, { [name]: withheldAt(object[name], rest, error) })
-      : value;
-  let isListed = false;
+  const given = Object(value);
+  if (rest.length > 0) {
+    if (!Object.hasOwn(given, name)) return value;
+    const field = withheldAt(given[name], rest, error);
+    return field === given[name] ? value : Object.assign(writable(given), { [name]: field });
+  }
+  let isCopied = false;
+  const signal = (): void => {
+    isCopied = true;
+    void Promise.resolve().then(() => (isCopied = false));
+  };
   const get = (): object => {
-    if (!isListed) throw error();
-    isListed = false;
+    if (!isCopied) throw error();
+    isCopied = false;
     return unusable(name, error);
   };
+  const object = writable(given);
+  Reflect.deleteProperty(object, name);
+  Reflect.defineProperty(object, signalOf(name), { get: signal, enumerable: true, configurable: true });
   Reflect.defineProperty(object, name, { get, enumerable: true, configurable: true });
-  return new Proxy(object, {
-    getOwnPropertyDescriptor: (target, asked) => {
-      if (asked === name) {
-        isListed = true;
-        void Promise.resolve().then(() => (isListed = false));
-      }
-      return Reflect.getOwnPropertyDescriptor(target, asked);
-    },
-  });
+  return object;
 }
 
-const toJSON = (): undefined => undefined;
+/** Reads a field as a copy would. */
+export function copiedField(object: Readonly<Record<string, unknown>>, name: string): unknown {
+  try {
+    return object[name];
+  } catch (error) {
+    if (!Object.hasOwn(object, signalOf(name))) throw error;
+    Reflect.get(object, signalOf(name));
+    return object[name];
+  }
+}
 
-/** The value of a secret in a list or a copy. It can be passed around with the other values, but not used. */
+/**
+ * The value of a secret in a list or a copy. It can be passed around with the other values, but not used. JSON and a structured clone
+ * keep its own fields, so there too it fills the secret's place and cannot become text.
+ */
 function unusable(key: string, error: () => Error = () => notRevealed(key)): object {
-  const harmless = { toJSON, [Symbol.for('nodejs.util.inspect.custom')]: () => `[secret ${key}]` };
-  return new Proxy(harmless, {
+  const harmless = { [Symbol.for('nodejs.util.inspect.custom')]: () => `[secret ${key}]` };
+  const prototype = new Proxy(harmless, {
     get: (_, name) => {
-      if (typeof name === 'symbol' || ['toJSON', 'then', 'constructor'].includes(name))
-        return Reflect.get(harmless, name);
-      throw error();
+      if (typeof name === 'symbol' ? name === Symbol.toPrimitive : !['toJSON', 'then', 'constructor'].includes(name))
+        throw error();
+      return Reflect.get(harmless, name);
     },
   });
+  return Object.setPrototypeOf({ [WITHHELD_FIELD]: error().message, toString: null }, prototype);
 }
 
 /** A merged object may have a secret in any field. */
