@@ -355,7 +355,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
       return client.job(job.name);
     },
     {
-      run: { args: [{}], options: { ...WHO, fireTime: new Date(1_000), signal, onProgress: work } },
+      run: { args: [{}], options: { ...WHO, fireTime: new Date(1_000), ifNeeded: true, signal, onProgress: work } },
       pause: { args: [{}], options: WHO },
       resume: { args: [{}], options: WHO },
       dismiss: { args: [{}], options: { ...WHO, fireTime: new Date(1_000) } },

@@ -112,7 +112,14 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const heldReports = gathers(parts) ? new HeldReports(clock, node.state.reader) : undefined;
   const proposer = new Proposer(replica, node.clusterVersion, heldReports);
   const early = attachEarlyRenewals({ options, clock, node, events }, loggers);
-  const { access, ...lifecycle } = attachAccess({ options, clock, node, early, proposer, logger: loggers.part('node') });
+  const { access, ...lifecycle } = attachAccess({
+    options,
+    clock,
+    node,
+    early,
+    proposer,
+    logger: loggers.part('node'),
+  });
   const core: Core = { options, access, clock, node, events, proposer };
   const { reader } = node.state;
   const { status, ...reports } = attachReports(core, loggers);
