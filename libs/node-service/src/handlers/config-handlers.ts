@@ -224,7 +224,9 @@ async function rollBackAll(
     await schedulerOf(parts.clock).run(refuseHalfRollback(parts.reader, request, changes, call.guard.may));
     return restored.target;
   };
-  const toProposal = async (command: ChangeCommand): Promise<ChangeCommand> => asUndoOf(command, request.toRevision);
+  // A partial rollback knowingly leaves later changes, also those that hide what it restores.
+  const hiddenSince = request.partial === true ? parts.reader.revision : request.toRevision;
+  const toProposal = async (command: ChangeCommand): Promise<ChangeCommand> => asUndoOf(command, hiddenSince);
   const result = await applyPlan(parts, { request, call, isExact: true, targetOf, names, toProposal });
   return { ...result, ...warned([], [...(result.notes ?? []), ...spared]) };
 }
