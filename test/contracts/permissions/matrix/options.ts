@@ -59,6 +59,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     delete: [{ value: true, beside: { value: undefined } }],
     documents: [{ value: [1], beside: { format: 'yaml' } }],
     dryRun: [{ value: true, needs: (requires) => requires.filter((each) => each !== 'write config') }],
+    endReason: plain('maxHoldMs'),
     fileName: plain('app.json'),
     folder: plain('foreign-config/'),
     'candidate force grouped isCut keysOnly layered mustExist problemsFirst prune reveal shutdown snapshot stayQueued':
