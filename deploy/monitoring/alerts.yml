@@ -192,6 +192,14 @@ groups:
           summary: '{{ $labels.instance }} has an invalid trust file'
           description: Run "latchkey doctor" to see why, and correct it before the node restarts.
 
+      - alert: LatchkeyIssuerUnreachable
+        expr: latchkey_warning{code="ISSUER_UNREACHABLE"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot fetch the keys of an issuer'
+          description: New clients may fail to sign in. Run "latchkey doctor" to see why.
+
       - alert: LatchkeyNoAuthentication
         expr: latchkey_warning{code="NO_AUTHENTICATION"} == 1
         for: 1h

@@ -327,6 +327,7 @@ tests:
     input_series:
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="TLS_FILES_REFUSED"}', values: 0x5 1x80 }
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="TRUST_FILE_REFUSED"}', values: 0x5 1x80 }
+      - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="ISSUER_UNREACHABLE"}', values: 0x5 1x80 }
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="NO_AUTHENTICATION"}', values: 0x5 1x80 }
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="STORE_FAILING"}', values: 0x5 1x80 }
       - { series: 'latchkey_warning{job="latchkey-bad",instance="n1",code="SECRETS_UNREADABLE"}', values: 0x5 1x80 }
@@ -349,6 +350,14 @@ tests:
             exp_annotations:
               summary: n1 has an invalid trust file
               description: Run "latchkey doctor" to see why, and correct it before the node restarts.
+      - { alertname: LatchkeyIssuerUnreachable, eval_time: 6m, exp_alerts: [] }
+      - alertname: LatchkeyIssuerUnreachable
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: latchkey-bad, instance: n1, code: ISSUER_UNREACHABLE }
+            exp_annotations:
+              summary: n1 cannot fetch the keys of an issuer
+              description: New clients may fail to sign in. Run "latchkey doctor" to see why.
       - { alertname: LatchkeyNoAuthentication, eval_time: 6m, exp_alerts: [] }
       - alertname: LatchkeyNoAuthentication
         eval_time: 70m
