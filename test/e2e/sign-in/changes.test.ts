@@ -1,7 +1,10 @@
 // Signing in outlasts restarts, and changes of the rules and the keys.
+import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@latchkey/sdk';
 import { generateKeyPair } from 'jose';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { createLoggers } from '../../../apps/server/src/logging/part-logger.js';
+import { IssuerKeys } from '../../../apps/server/src/settings/trust/issuer-keys.js';
 import { callCli } from '../../support/in-process-cli.js';
 import { logIn, TestIssuer, writeTrustFile } from '../../support/issuer.js';
 import { SecuredCluster } from '../../support/secured-cluster.js';
@@ -86,9 +89,36 @@ it("passes a removed rule's token only to the same caller of the same issuer, wi
   expect(await ask(issuer.sign(), token)).toMatchObject({ token, identity: 'old:pod', roles: ['weak'] });
 });
 
+it('gives a token the roles of a rule that is added in front of its own', async () => {
+  const token = await useRules('behind');
+  await useRules('front', { roles: ['weak'] }, issuer.rule({ name: 'behind' }));
+  expect(await ask(issuer.sign(), token)).toMatchObject({ token, identity: 'behind:pod', roles: ['weak'] });
+});
+
+it('takes a key that only another node has fetched before an outage, but none that it has seen withdrawn', async () => {
+  using own = await TestIssuer.start();
+  const address = { url: own.url, caFile: String(own.rule()['caFile']), bearerFile: undefined };
+  const keys = new IssuerKeys(
+    address,
+    createLoggers({ nodeId: 'n2', levels: { general: 'silent', byPart: new Map() } }).part('node'),
+  );
+  await own.publishKey();
+  await keys.refresh();
+  const withdrawn = own.published.shift();
+  await keys.refresh();
+  const added = await own.publishKey();
+  const stored = () => JSON.stringify([withdrawn, ...own.published]);
+  own.isDown = true;
+  await expect(keys.refresh()).rejects.toThrow('cannot fetch');
+  expect(await keys.verify(await own.sign({}, added), stored)).toMatchObject({ sub: 'pod' });
+  await expect(keys.verify(await own.sign(), stored)).rejects.toThrow('cannot fetch');
+});
+
 it('extends tokens after every node has restarted during an outage of the issuer, and reports the outage', async () => {
+  const expired = await useRules('brief', { ttl: '1s' });
   const token = await useRules('steady', {}, other.rule({ name: 'foreign' }));
   issuer.isDown = other.isDown = true;
+  await delay(1_000);
   await restart();
   expect(await ask(issuer.sign({ jti: 'unseen' }), token)).toMatchObject({ token, identity: 'steady:pod' });
 
@@ -97,6 +127,7 @@ it('extends tokens after every node has restarted during an outage of the issuer
   const attempts = [
     ask(issuer.sign()),
     ask(issuer.sign(), 'lk_chosen'),
+    ask(issuer.sign(), expired),
     ask(issuer.sign(), cluster.adminToken),
     ask(issuer.sign({}, forged), token),
     ask(other.sign({}, issuer.key), token),

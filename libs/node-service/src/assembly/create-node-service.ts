@@ -175,7 +175,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     access,
     slots: new ConnectionSlots(access, clock, identityLimits),
     auth: new AuthAdministration(access, reader, random),
-    logins: new Logins({ reader, proposer, random, version: node.clusterVersion }),
+    logins: new Logins({ reader, proposer, random, clock, version: node.clusterVersion }),
     ...lifecycle,
     connect: (link, principal, slot) =>
       new ClientConnection({ ...connectionParts, gate: new LoadGate(early, clock) }, link, principal, slot),

@@ -1,4 +1,5 @@
 import type { Login } from '@latchkey/contracts';
+import type { Clock } from '@latchkey/replica';
 import {
   BEHAVIOURS,
   CLUSTER_IDENTITY,
@@ -45,6 +46,7 @@ type LoginParts = {
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly version: Pick<ClusterVersion, 'require'>;
   readonly random: RandomSource;
+  readonly clock: Pick<Clock, 'wallTimeMs'>;
 };
 
 /** Issues and extends the tokens of callers whose JWT a front has verified. */
@@ -76,16 +78,17 @@ export class Logins {
     return { token, ...wireToken(credential, stored), ttlMs };
   }
 
-  /** The keys of an issuer as of its last login, if the token is one of its logins. */
+  /** The keys of an issuer as of its last login, if the token is one of its logins. They may be outdated, so they revive no expired one. */
   storedKeys(token: string, issuer: string): string | undefined {
     const { auth } = this.parts.reader;
-    const own = auth.logins.all.get(principalOf({ token }).credential)?.identity;
-    const keys = own !== undefined && auth.issuerOf(own) === issuer ? auth.keysOf(issuer) : undefined;
+    const own = auth.logins.all.get(principalOf({ token }).credential);
+    const isValid = own !== undefined && own.expiresAtMs > this.parts.clock.wallTimeMs();
+    const keys = isValid && auth.issuerOf(own.identity) === issuer ? auth.keysOf(issuer) : undefined;
     return keys && textOfBytes(keys);
   }
 
   /**
-   * A new token gets the first terms. A token keeps its identity, which owns its client's leases: also if a rule is added
+   * The first terms decide the roles. A token keeps its identity, which owns its client's leases: also if a rule is added
    * in front, and if its rule is gone, as after a renaming, but another admits the same caller of the same issuer.
    */
   private termsFor(credential: string, { terms, issuer, hasRule }: Admission): LoginTerms {
@@ -94,8 +97,8 @@ export class Logins {
     if (stored === undefined) return terms[0];
     const own = textOfBytes(stored.identity);
     const isOrphan = !hasRule(own) && auth.issuerOf(stored.identity) === issuer;
-    const kept = terms.find(({ identity }) => (isOrphan ? claimOf(identity) === claimOf(own) : identity === own));
-    return kept === undefined ? terms[0] : { ...kept, identity: own };
+    const isKept = terms.some(({ identity }) => (isOrphan ? claimOf(identity) === claimOf(own) : identity === own));
+    return isKept ? { ...terms[0], identity: own } : terms[0];
   }
 
   /** Extensions go first, so that new logins cannot make a running client lose its token. */

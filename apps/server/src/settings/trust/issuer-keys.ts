@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createLocalJWKSet, errors, jwtVerify, type JWTPayload, type JWTVerifyGetKey } from 'jose';
+import { createLocalJWKSet, errors, jwtVerify, type JWK, type JWTPayload, type JWTVerifyGetKey } from 'jose';
 import { wireError, type PartLogger } from '@latchkey/node-service';
 import { messageOf } from '@latchkey/text';
 import { fetchFromIssuer } from './issuer-fetch.js';
@@ -34,6 +34,8 @@ export class IssuerKeys {
   problem: string | null = null;
   readonly id: string;
   private keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] });
+  /** Every key that this node has fetched, as JSON. One that is not in `keys` has been withdrawn. */
+  private readonly seen = new Set<string>();
   private fetching: Promise<void> | null = null;
   private fetchedAtMs = -Infinity;
 
@@ -42,6 +44,11 @@ export class IssuerKeys {
     private readonly logger: PartLogger,
   ) {
     this.id = createHash('sha256').update(issuer.url).digest('base64url');
+  }
+
+  /** Whether the last fetch has succeeded. */
+  get isCurrent(): boolean {
+    return this.metadata !== null && this.problem === null;
   }
 
   refreshIfDue(): void {
@@ -58,13 +65,13 @@ export class IssuerKeys {
 
   /**
    * Checks the signature and the times.
-   * @param stored is asked only until this node has fetched the keys itself
+   * @param stored is asked only while this node cannot fetch the keys itself
    * @throws an error of `jose`; WireError UNAVAILABLE if the key may be a new one
    */
   async verify(jwt: string, stored?: StoredKeys): Promise<JWTPayload> {
-    const text = this.text === '' ? stored?.(this.id) : undefined;
+    const text = this.isCurrent ? undefined : stored?.(this.id);
     try {
-      return await this.verifyWith(jwt, text === undefined ? this.keys : createLocalJWKSet({ keys: JSON.parse(text) }));
+      return await this.verifyWith(jwt, text === undefined ? this.keys : this.keysWith(JSON.parse(text)));
     } catch (error) {
       // A new key may have the id of an old one, or none.
       if (!(error instanceof errors.JWSSignatureVerificationFailed || error instanceof errors.JWKSNoMatchingKey))
@@ -72,6 +79,12 @@ export class IssuerKeys {
       await this.refresh();
       return this.verifyWith(jwt, this.keys);
     }
+  }
+
+  /** Another node may have fetched a new key just before the outage. */
+  private keysWith(stored: readonly JWK[]): JWTVerifyGetKey {
+    const unseen = stored.filter((key) => !this.seen.has(JSON.stringify(key)));
+    return createLocalJWKSet({ keys: [...JSON.parse(this.text || '[]'), ...unseen] });
   }
 
   private async verifyWith(jwt: string, keys: JWTVerifyGetKey): Promise<JWTPayload> {
@@ -98,10 +111,9 @@ export class IssuerKeys {
         throw new Error(`its discovery document names the issuer ${JSON.stringify(metadata.issuer)}`);
       const published = await this.fetchJson(metadata.jwks_uri);
       this.keys = createLocalJWKSet(published);
-      this.text = `[${published.keys
-        .map((key: unknown) => JSON.stringify(key))
-        .sort()
-        .join(',')}]`;
+      const texts: string[] = published.keys.map((key: unknown) => JSON.stringify(key)).sort();
+      for (const text of texts) this.seen.add(text);
+      this.text = `[${texts.join(',')}]`;
       this.metadata = metadata;
       if (this.problem !== null) this.logger.info(`fetched the keys of the issuer ${url}`);
       this.problem = null;

@@ -56,7 +56,9 @@ export class Trust {
   /** @throws WireError UNAUTHENTICATED */
   admitVerified(claims: JWTPayload): Admission {
     const { rules } = this;
-    const { id: issuer = '', text: issuerKeys = '' } = this.issuers.get(claims.iss ?? '') ?? {};
+    const { id: issuer = '', text = '', isCurrent = false } = this.issuers.get(claims.iss ?? '') ?? {};
+    // Keys from before an outage must not replace newer ones that another node has stored.
+    const issuerKeys = isCurrent ? text : '';
     const hasRule = (identity: string): boolean => rules.some(({ name }) => identity.startsWith(`${name}:`));
     return { terms: admit(claims, rules), issuer, issuerKeys, hasRule };
   }
