@@ -6,6 +6,7 @@ export function returnTo(nowMs: number): void {
   const spies = [
     vi.spyOn(Date, 'now').mockReturnValue(nowMs),
     vi.spyOn(CorrectedClock.prototype, 'correct').mockReturnValue(),
+    vi.spyOn(CorrectedClock.prototype, 'isUnchecked', 'get').mockReturnValue(false),
   ];
   onTestFinished(() => spies.forEach((spy) => spy.mockRestore()));
 }

@@ -17,10 +17,10 @@ it.each([
   const load = (other: string, strict: boolean) =>
     fleet.finish(fleet.config.import(text.replace('%', other), { fileName, format, strict }));
   await expect(load('1', true)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
-  const { warnings } = await load('1', false);
+  expect((await load('1', false)).warnings).not.toEqual([]);
   for (const other of ['1', '2']) {
     const result = await load(other, true);
-    expect([result.warnings, result.notes?.map(({ message }) => message)]).toEqual([[], warnings]);
+    expect([result.warnings, result.notes]).toEqual([[], undefined]);
   }
   const misspelt = format === 'env' ? '3#x' : format === 'properties' ? '"3"' : '3.0';
   await expect(load(misspelt, true)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
