@@ -3,6 +3,7 @@ import type { Grant } from '@latchkey/contracts';
 import type { Caller } from '../caller.js';
 import { times, type LimitCase } from '../limit-case.js';
 import { keyOf } from '../sample-data.js';
+import { LOGINS_CASE } from './logins.js';
 import { ONE_BYTE, untilRemoved } from './write-data.js';
 import { getEach, routesOf } from './read-data.js';
 
@@ -45,6 +46,7 @@ async function changeAccess(caller: Caller): Promise<void> {
 }
 
 export const ACCESS_CASES: readonly LimitCase[] = [
+  LOGINS_CASE,
   {
     name: 'auth-enable',
     drives: ['POST /v1/auth/enable'],
