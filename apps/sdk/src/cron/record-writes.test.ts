@@ -90,7 +90,7 @@ describe('a start', () => {
     const { ifRevisions, writes } = startChange(EMPTY, startAt(3, start), runAt(3));
     expect(writes.map(({ key }) => key)).toEqual(written);
     expect(writes.filter(({ value }) => value === null).map(({ key }) => key)).toEqual(taken);
-    const read = [KEYS.claim, KEYS.run, KEYS.extra, KEYS.pause, ...taken, KEYS.summary, KEYS.history];
+    const read = [KEYS.claim, KEYS.run, KEYS.extra, KEYS.pause, KEYS.request, KEYS.summary, KEYS.history];
     expect(Object.keys(ifRevisions)).toEqual(read);
   });
 

@@ -28,7 +28,7 @@ it.each<readonly [section: 'lockEntries' | 'lockHolds', what: string, damage: Da
   ['lockEntries', 'too long a TTL', withNumber(2, MAX_LEASE_TTL_MS + 1)],
   ['lockEntries', 'an unsafe integer', withNumber(1, 2 ** 53)],
   ['lockEntries', 'a truncated number', ({ key, value }) => ({ key, value: Uint8Array.of(...value, 0) })],
-  ['lockHolds', 'an unknown reason', withNumber(7, 4)],
+  ['lockHolds', 'an unknown reason', withNumber(7, 5)],
   ['lockHolds', 'a key beyond its end', withNumber(8, 30)],
   ['lockHolds', 'text before its key', withText('value', 'locks/bb', 'xlocks/b')],
   ['lockHolds', 'text after its key', withText('value', /01$/, '1!')],
