@@ -10,17 +10,13 @@ const SECRET_REMARK =
 
 const SECRET_REASONS: readonly Reason[] = [
   {
-    why: 'a call that would change a secret, or read its mask, is refused',
+    why: 'a call that would change a secret, or read its mask, is refused, and a list has that error in place of the mask',
     matches: ({ outcomes }) => says([outcomes.newer.result, outcomes.newer.error], SECRET_REFUSAL),
   },
   {
     why: 'a secret stays as it is, or stays secret, where a warning or a note told of its loss',
     matches: ({ outcomes: { older, newer } }) =>
       says(newer.result, /not changed; a secret/) || says([older.result, older.error], SECRET_REMARK),
-  },
-  {
-    why: 'a list has no mask',
-    matches: ({ older, newer }) => says(older, /\*{8}/) && !says(newer, /\*{8}/) && says(newer, /\{\}/),
   },
   {
     why: 'a revealed export lists its secrets',
