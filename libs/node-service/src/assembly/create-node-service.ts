@@ -107,29 +107,22 @@ type Core = {
 export function createNodeService(parts: NodeServiceParts): NodeService {
   const { options, clock, random, loggers } = parts;
   const events = new NodeEvents(loggers.part('raft'));
-  const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger: loggers.part('node') });
+  const logger = loggers.part('node');
+  const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger });
   const replica = (): ClusterNode['serving'] => node.serving;
   const heldReports = gathers(parts) ? new HeldReports(clock, node.state.reader) : undefined;
   const proposer = new Proposer(replica, node.clusterVersion, heldReports);
   const early = attachEarlyRenewals({ options, clock, node, events }, loggers);
-  const { access, ...lifecycle } = attachAccess({
-    options,
-    clock,
-    node,
-    early,
-    proposer,
-    logger: loggers.part('node'),
-  });
+  const { access, ...lifecycle } = attachAccess({ options, clock, node, early, proposer, logger });
   const core: Core = { options, access, clock, node, events, proposer };
   const { reader } = node.state;
   const { status, ...reports } = attachReports(core, loggers);
   const past = pastValuesOf(node);
-
   // Apply listeners run in this order. A waiter that is woken reads the lease's remaining time and the queue's times.
   const leases = attachLeaseClient(core);
   const lockWatches = attachLockWatches(core);
   const acquisitions = attachLocks(core, leases);
-  const locks = acquisitions.view;
+  const { view: locks, waiters } = acquisitions;
   const problems = new ProblemFinder(node, clock, locks, options.longHolds);
   attachCompactor(core);
   const { watches: rollouts, ...asking } = attachRollouts(core, attachLessor(core), { nodeId: options.nodeId, random });
@@ -168,7 +161,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     executor,
     watches,
     watchHub,
-    waiters: acquisitions.waiters,
+    waiters,
     administration: attachAdministration(core, status),
     browse: new Browse({ node, access, events, clock, leases, locks, problems }),
     problems,
