@@ -11,6 +11,9 @@ const warnings = (): string[] => warn.mock.calls.map(([text]) => String(text));
 
 beforeEach(() => void warn.mockReset().mockReturnValue());
 
+/** The test's clock must stand still meanwhile, or a slow disk would count as the SDK's wait. */
+const isUsingDisk = (): boolean => process.getActiveResourcesInfo().some((name) => /^FSReq|CloseReq$/.test(name));
+
 /** A file that holds `max: 1`, and a cluster that holds `max: 2`. */
 async function afterChange(requestTimeoutMs = 5_000) {
   const world = new ClientWorld({ requestTimeoutMs });
@@ -20,7 +23,7 @@ async function afterChange(requestTimeoutMs = 5_000) {
     await core.open();
     const reading = new Latchkey(core).config('a').live('', { lastKnownGoodFile, report: false, ...options });
     const outcome = track(reading);
-    while (outcome.state === 'pending') await Promise.all([world.clock.advance(50), setImmediate()]);
+    while (outcome.state === 'pending') await Promise.all([isUsingDisk() || world.clock.advance(50), setImmediate()]);
     const live = await reading;
     live.close();
     return live.value;
