@@ -253,6 +253,28 @@ for (const argument of [() => null, (tx) => [tx]]) await Promise.all(Array.from(
     },
   );
 
+  const BEHIND_A_HUNG_HOLDER = `
+let holder;
+const resume = await new Promise((held) => (holder = app.get(Orders).run(null, () => new Promise(held))));
+const callers = Promise.allSettled(Array.from({ length: 16 }, () => append(() => null)));
+await sleep(500);
+await inTransaction((tx, query) => query('SELECT 1 AS one'));
+resume();
+await holder;
+for (const { reason = 'counted' } of await callers) console.log(String(reason));`;
+
+  it.each(inEachAge(Object.entries(IN_TRANSACTION)))(
+    'leaves room in the pool of the %s %s while a holder hangs',
+    async (age, library, inTransaction) => {
+      const url = await newDatabase();
+      const outcomes = await run(age, url, program(library, inTransaction) + BEHIND_A_HUNG_HOLDER);
+      const refusals = outcomes.filter((outcome) => outcome !== 'counted');
+      expect(refusals).toEqual(refusals.map(() => expect.stringContaining('Take the lock before the transaction')));
+      expect(await stateIn(url)).toBe(`new${'+'.repeat(16 - refusals.length)}`);
+      expect(refusals.length).toBeLessThan(16);
+    },
+  );
+
   it.each(AGES)('makes a transaction of the %s postgres.js in an argument roll back', async (age) => {
     const url = await newDatabase();
     const setup = program('postgres.js', 'sql.begin((tx) => use(tx, (text) => tx.unsafe(text)))');

@@ -23,6 +23,10 @@ useAccounts();
 describe.each(
   Object.entries<[() => SqlRunner, (accounts: Accounts) => Promise<unknown>]>({
     TypeORM: [() => dataSource, (accounts) => inTypeOrm((sql) => accounts.run(sql, () => deposit(sql)))],
+    'TypeORM in a closure': [
+      () => dataSource,
+      (accounts) => inTypeOrm((sql) => accounts.run(null, () => deposit(sql))),
+    ],
     'pg in a closure': [() => pool, (accounts) => inPg((sql) => accounts.run(null, () => deposit(sql)))],
     'a decorator': [() => pool, (accounts) => accounts.below()],
   }),
@@ -77,6 +81,36 @@ it('refuses no waiter of a slow holder for a short queue at the pool', async () 
   slow.open();
   await Promise.all([holder, callers]);
   expect(await balance()).toBe(6);
+});
+
+it('refuses no waiter while its lock serves callers that have no connection', async () => {
+  const { accounts } = await start();
+  const first = new Gate();
+  onTestFinished(first.open);
+  const holder = accounts.run(null, first.pass);
+  await first.reachedBy(1);
+  const ahead = Array.from({ length: 25 }, () => accounts.run(null, () => delay(100)));
+  const callers = Array.from({ length: 12 }, () => accounts.below());
+  first.open();
+  await Promise.all([holder, ...ahead, ...callers]);
+  expect(await balance()).toBe(12);
+});
+
+it('refuses no waiter that has no connection', async () => {
+  const { accounts } = await start();
+  const hung = new Gate();
+  onTestFinished(hung.open);
+  const holder = accounts.run(null, hung.pass);
+  await hung.reachedBy(1);
+  const inTransactions = Promise.allSettled(Array.from({ length: 8 }, () => accounts.below()));
+  await expect.poll(() => database.sessions("state = 'idle in transaction'")).toBe(8);
+  await delay(100);
+  const others = Array.from({ length: 8 }, () => accounts.run(null, () => deposit(pool)));
+  await pool.query('SELECT 1');
+  hung.open();
+  await Promise.all([holder, ...others]);
+  const counted = (await inTransactions).filter(({ status }) => status === 'fulfilled');
+  expect([counted.length, await balance()]).toEqual([4, 12]);
 });
 
 it('counts every deposit, in whatever order its callers take the lock and a connection', async () => {

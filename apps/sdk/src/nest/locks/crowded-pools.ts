@@ -1,61 +1,66 @@
 // A call that waits for a lock in a transaction keeps its connection. Such calls must starve neither a holder nor the other queries.
+// A closure hides which connection a call has, so an idle transaction is taken to be that of the next call that began to wait.
 import { LockHeldError } from '../../errors/latchkey-error.js';
+import { begunTransactions, type PgTransaction } from './pg-transactions.js';
 
 type PoolClient = { release(isBroken?: unknown): void };
 export type Served = (error: Error | undefined, client?: PoolClient, release?: PoolClient['release']) => void;
-export type PgPool = {
-  readonly options: { max: number };
-  readonly totalCount: number;
-  readonly idleCount: number;
-  readonly waitingCount: number;
-  on(event: 'acquire', listener: (client: object) => void): PgPool;
-};
+export type PgPool = { readonly options: { max: number }; readonly waitingCount: number };
+/** Reads a pool of any library. */
+export type PoolGauge = { size(): number; hasQueue(): boolean };
 
-type Waiter = {
-  readonly names: readonly string[];
-  readonly connection: object;
-  readonly giveUp: (reason: Error) => void;
-  /** Since when its lock has served no waiter of this pool. */
+/** The calls of this process that wait for one lock. */
+type Queue = {
+  readonly name: string;
+  length: number;
+  /** Since when the lock has served no call of this process. */
   sinceMs: number;
 };
-type Request = { readonly connect: (served: Served) => void; readonly served: Served };
+type Waiter = {
+  readonly queues: readonly Queue[];
+  readonly startedAtMs: number;
+  readonly giveUp: (reason: Error) => void;
+};
+type Parked = { readonly transaction: PgTransaction; readonly waiter: Waiter };
+type Request = {
+  readonly pool: PgPool;
+  readonly connect: (served: Served) => void;
+  readonly served: Served;
+};
 
-/** How long a lock may serve none of a pool's waiters before they must make room. */
+/** How long a lock may serve no call of this process before its waiters must make room. */
 const MAX_STALL_MS = 2_000;
 const POLL_MS = 100;
 /** A busy pool often has a short queue, which is no reason to refuse a waiter. */
 const MIN_QUEUED_POLLS = 5;
+/** How long a refused call gets to end its transaction, before another call is taken for its owner. */
+const ROLLBACK_MS = 500;
 
-class Crowd {
-  /** Oldest first. */
-  readonly #waiters = new Set<Waiter>();
+/** Oldest first. */
+const waiters = new Set<Waiter>();
+const queues = new Map<string, Queue>();
+/** Those of the pools that had a transaction when a wait began. */
+const watched = new Set<Crowd>();
+const crowdsOfClients = new WeakMap<object, Crowd>();
+const refusedAtMs = new WeakMap<PgTransaction, number>();
+let timer: NodeJS.Timeout | undefined;
+
+/** The waiters that have connections of one pool. */
+export class Crowd {
   /** The requests of holders in the pool's queue. */
   readonly #requests = new Set<Request>();
   #hasSpare = false;
   /** How many polls in a row have found a queue at the pool. */
-  #queuedPolls = 0;
-  #timer: NodeJS.Timeout | undefined;
+  queuedPolls = 0;
 
-  constructor(private readonly pool: PgPool) {}
+  constructor(private readonly gauge: PoolGauge) {}
 
-  wait(call: Omit<Waiter, 'sinceMs'>): (isGranted: boolean) => void {
-    const rivals = (): Waiter[] =>
-      [...this.#waiters].filter(({ names }) => names.some((name) => call.names.includes(name)));
-    const waiter = { ...call, sinceMs: rivals()[0]?.sinceMs ?? performance.now() };
-    this.#waiters.add(waiter);
-    this.#timer ??= setInterval(() => this.#poll(), POLL_MS).unref();
-    this.#relieve();
-    return (isGranted) => {
-      this.#waiters.delete(waiter);
-      if (isGranted) for (const rival of rivals()) rival.sinceMs = performance.now();
-      if (this.#waiters.size > 0) return;
-      clearInterval(this.#timer);
-      this.#timer = undefined;
-      this.#queuedPolls = 0;
-    };
+  noteBorrowed(client: object): void {
+    crowdsOfClients.set(client, this);
   }
 
-  connect(connect: Request['connect'], callback: Served): void {
+  /** Asks the pool for a connection. If waiters have half of it, one holder at a time gets a connection beyond its size. */
+  connectHolder(pool: PgPool, connect: Request['connect'], callback: Served): void {
     let isServed = false;
     const served: Served = (error, client, release) => {
       this.#requests.delete(request);
@@ -63,43 +68,57 @@ class Crowd {
       isServed = true;
       callback(error, client, release);
     };
-    const request = { connect, served };
-    const queued = this.pool.waitingCount;
+    const request = { pool, connect, served };
+    const queued = pool.waitingCount;
     connect(served);
-    if (this.pool.waitingCount > queued) this.#requests.add(request);
-    this.#relieve();
+    if (pool.waitingCount > queued) this.#requests.add(request);
+    this.relieve();
   }
 
-  get #hasQueue(): boolean {
-    return this.pool.waitingCount > 0 && this.pool.idleCount === 0;
-  }
-
-  #poll(): void {
-    if (this.#hasQueue) this.#queuedPolls += 1;
+  poll(): void {
+    if (this.gauge.hasQueue()) this.queuedPolls += 1;
     // Behind a stuck lock, the other queries must not wait that long again each time the pool fills up.
-    else if (this.#queuedPolls < MIN_QUEUED_POLLS || ![...this.#waiters].some(isStalled)) this.#queuedPolls = 0;
-    this.#relieve();
+    else if (this.queuedPolls < MIN_QUEUED_POLLS || ![...queues.values()].some(isStalled)) this.queuedPolls = 0;
+    this.relieve();
   }
 
-  #relieve(): void {
-    if (!this.#hasQueue) return;
-    const waiters = [...this.#waiters];
-    const half = this.pool.options.max / 2;
-    const [request] = this.#requests;
-    if (request && !this.#hasSpare && connectionsOf(waiters).length >= half) this.#openSpare(request);
-    if (this.#queuedPolls < MIN_QUEUED_POLLS) return;
-    const stalled = waiters.filter(isStalled);
-    const surplus = connectionsOf(stalled).slice(Math.floor(half));
-    for (const { connection, names, giveUp } of stalled) if (surplus.includes(connection)) giveUp(mustMakeRoom(names));
+  relieve(): void {
+    const [request] = this.#hasSpare ? [] : this.#requests;
+    const mayRefuse = this.queuedPolls >= MIN_QUEUED_POLLS;
+    if ((request === undefined && !mayRefuse) || !this.gauge.hasQueue()) return;
+    const parked = this.#parked();
+    const half = this.gauge.size() / 2;
+    if (request && parked.length >= half) this.#openSpare(request);
+    const stalled = mayRefuse ? parked.filter(({ waiter }) => waiter.queues.some(isStalled)) : [];
+    for (const { transaction, waiter } of stalled.slice(Math.floor(half))) {
+      refusedAtMs.set(transaction, performance.now());
+      waiter.giveUp(mustMakeRoom(waiter.queues.map(({ name }) => name)));
+    }
+  }
+
+  /** The pool's idle transactions that have a waiter, oldest first. */
+  #parked(): readonly Parked[] {
+    const isEnding = (each: PgTransaction): boolean =>
+      performance.now() - (refusedAtMs.get(each) ?? -Infinity) < ROLLBACK_MS;
+    const newestFirst = [...begunTransactions]
+      .filter((each) => each.idleSinceMs < Infinity && crowdsOfClients.get(each.client) === this && !isEnding(each))
+      .sort((one, other) => other.idleSinceMs - one.idleSinceMs);
+    const unmatched = [...waiters];
+    return newestFirst
+      .flatMap((transaction) => {
+        const at = unmatched.findIndex(({ startedAtMs }) => startedAtMs >= transaction.idleSinceMs);
+        return at === -1 ? [] : unmatched.splice(at, 1).map((waiter) => ({ transaction, waiter }));
+      })
+      .reverse();
   }
 
   /** A connection that the pool kept, or a higher limit, would go to the next transaction in its queue, which then waits too. */
   #openSpare(request: Request): void {
-    const { options } = this.pool;
+    const { options } = request.pool;
     const { max } = options;
     const ended = (): void => {
       this.#hasSpare = false;
-      this.#relieve();
+      this.relieve();
     };
     this.#requests.delete(request);
     this.#hasSpare = true;
@@ -118,11 +137,7 @@ class Crowd {
   }
 }
 
-const isStalled = ({ sinceMs }: Waiter): boolean => performance.now() - sinceMs > MAX_STALL_MS;
-
-const connectionsOf = (waiters: readonly Waiter[]): object[] => [
-  ...new Set(waiters.map(({ connection }) => connection)),
-];
+const isStalled = ({ sinceMs }: Queue): boolean => performance.now() - sinceMs > MAX_STALL_MS;
 
 const mustMakeRoom = (names: readonly string[]): LockHeldError =>
   new LockHeldError(
@@ -130,34 +145,48 @@ const mustMakeRoom = (names: readonly string[]): LockHeldError =>
     { code: 'LOCK_WAIT_TIMEOUT', details: { name: names[0] } },
   );
 
-const crowds = new WeakMap<PgPool, Crowd>();
-const poolsOfClients = new WeakMap<object, PgPool>();
+/** False if no call can have a connection. */
+export const hasTransactions = (): boolean => begunTransactions.size > 0;
 
-function crowdOf(pool: PgPool): Crowd {
-  const crowd = crowds.get(pool) ?? new Crowd(pool);
-  crowds.set(pool, crowd);
-  return crowd;
+export function noteGranted(names: readonly string[]): void {
+  for (const name of names) {
+    const queue = queues.get(name);
+    if (queue !== undefined) queue.sinceMs = performance.now();
+  }
 }
 
-export const noteBorrowed = (client: object, pool: PgPool): void => void poolsOfClients.set(client, pool);
-
-/** The `pg` pool of a client, or of a TypeORM `DataSource`. */
-export const poolOf = (owner: object): PgPool | undefined => poolsOfClients.get(owner) ?? Object(owner).driver?.master;
-
-/** Asks the pool for a connection. If waiters have half of it, one holder at a time gets a connection beyond its size. */
-export const connectHolder = (pool: PgPool, connect: Request['connect'], served: Served): void =>
-  crowdOf(pool).connect(connect, served);
-
 /**
- * Notes a wait for a lock by a call that has these connections.
+ * Notes a wait for a lock by a call that may have a connection.
  * @param giveUp called if its lock is stuck, and other queries need its connection
  * @returns the function that ends the wait
  */
-export function waitWith(
-  connections: ReadonlyMap<PgPool, object>,
-  names: readonly string[],
-  giveUp: Waiter['giveUp'],
-): (isGranted: boolean) => void {
-  const ends = [...connections].map(([pool, connection]) => crowdOf(pool).wait({ names, connection, giveUp }));
-  return (isGranted) => ends.splice(0).forEach((end) => end(isGranted));
+export function noteWait(names: readonly string[], giveUp: Waiter['giveUp']): () => void {
+  const startedAtMs = performance.now();
+  const own = names.map((name) => {
+    const queue = queues.get(name) ?? { name, length: 0, sinceMs: startedAtMs };
+    queues.set(name, queue);
+    queue.length += 1;
+    return queue;
+  });
+  const end = (): void => {
+    if (!waiters.delete(waiter)) return;
+    for (const queue of own) if (--queue.length === 0) queues.delete(queue.name);
+    if (waiters.size === 0) stopWatching();
+  };
+  const waiter: Waiter = { queues: own, startedAtMs, giveUp: (reason) => (end(), giveUp(reason)) };
+  waiters.add(waiter);
+  for (const { client } of begunTransactions) {
+    const crowd = crowdsOfClients.get(client);
+    if (crowd !== undefined) watched.add(crowd);
+  }
+  timer ??= setInterval(() => watched.forEach((crowd) => crowd.poll()), POLL_MS).unref();
+  for (const crowd of watched) crowd.relieve();
+  return end;
+}
+
+function stopWatching(): void {
+  clearInterval(timer);
+  timer = undefined;
+  for (const crowd of watched) crowd.queuedPolls = 0;
+  watched.clear();
 }

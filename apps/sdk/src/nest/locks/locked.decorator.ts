@@ -12,7 +12,7 @@ import { CHECKED_LATER, FLAG, optional, optionCheck, type Rules } from '../../op
 import { childController } from '../../waiting/races.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
-import { waitWith } from './crowded-pools.js';
+import { hasTransactions, noteGranted, noteWait } from './crowded-pools.js';
 import { isHoldingLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
 import { compileName } from './name-template.js';
@@ -94,7 +94,7 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
     let wasCalled = false;
     const around: Around = async ({ runtime, args, proceed }) => {
       // The start has not seen a module that is loaded lazily.
-      if (!wasCalled) hookPg();
+      if (!wasCalled) hookPg(runtime.transactionSources);
       wasCalled = true;
       const acquire = acquireOptions({ owner, waitMs, maxHoldMs, weight }, runtime, args);
       let hasRun = false;
@@ -110,9 +110,7 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
       const fence = database && (transactions.runnerOf(database) ?? database);
       const run = (outlast: Outlast, isShared: boolean): Promise<unknown> => {
         const handle = handleOf(runtime.client, names, isShared ? { ...options, reentrant: true } : options, fence);
-        const running = runOrMakeRoom(handle, { names: list, transactions }, acquire, (held) =>
-          outlast(held.lock, () => work(held)),
-        );
+        const running = runOrMakeRoom(handle, list, acquire, (held) => outlast(held.lock, () => work(held)));
         return runtime.work.track(label, running).catch((error: unknown) => {
           throw hasRun ? error : namingLock(error, runtime, handle);
         });
@@ -140,7 +138,7 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
       if (isReplaced(instance, target, key))
         runtime.warnOnce(`${labelOf(instance, key)} overrides ${label} ${WARNINGS.override}`);
       fenceOf(runtime, options, label);
-      hookPg();
+      hookPg(runtime.transactionSources);
     });
     outlastDecorators(wrapper, target, key);
   };
@@ -180,16 +178,16 @@ function callMethod(proceed: Parameters<Around>[0]['proceed'], held: FencedConte
 /** `handle.run`, except that a caller which waits with a connection gives up if its pool needs that. */
 function runOrMakeRoom(
   handle: Pick<LockHandle, 'run'>,
-  { names, transactions: { connections } }: { names: readonly string[]; transactions: CallTransactions },
+  names: readonly string[],
   options: AcquireOptions,
   work: (held: FencedContext) => Promise<unknown>,
 ): Promise<unknown> {
-  if (connections.size === 0) return handle.run(work, options);
+  if (!hasTransactions()) return handle.run((held) => (noteGranted(names), work(held)), options);
   const stop = options.signal === undefined ? new AbortController() : childController(options.signal);
-  const endWait = waitWith(connections, names, (reason) => stop.abort(reason));
+  const endWait = noteWait(names, (reason) => stop.abort(reason));
   return handle
-    .run((held) => (endWait(true), work(held)), { ...options, signal: stop.signal })
-    .finally(() => (endWait(false), stop.abort(null)));
+    .run((held) => (endWait(), noteGranted(names), work(held)), { ...options, signal: stop.signal })
+    .finally(() => (endWait(), stop.abort(null)));
 }
 
 /**

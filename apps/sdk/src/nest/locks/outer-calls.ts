@@ -2,20 +2,14 @@
 import { Inject, Injectable, type CallHandler, type ExecutionContext, type NestInterceptor } from '@nestjs/common';
 import { ApplicationConfig, DiscoveryService } from '@nestjs/core';
 import { from, lastValueFrom, mergeAll, toArray, type Observable } from 'rxjs';
-import type { SqlRunner } from '../../fencing/sql-runner.js';
 import { chainStore } from '../../locks/call-chain.js';
 import { isOutermost } from '../method-wrapper.js';
 import { Enclosure } from './enclosure.js';
-import { transactionOf, type PgTransaction } from './pg-transactions.js';
 
 /** On a method: one object for each of its `@Locked`. Nest's convention makes other decorators copy it. */
 const METHOD_LOCKS = 'latchkey:methodLocks';
 
-type OuterCall = {
-  readonly locks: readonly object[];
-  readonly enclosure: Enclosure;
-  begun?: PgTransaction | undefined;
-};
+type OuterCall = { readonly locks: readonly object[]; readonly enclosure: Enclosure };
 
 const outerCalls = chainStore<readonly OuterCall[]>();
 
@@ -31,14 +25,6 @@ export function outerEnclosure(wrapper: object): Enclosure | undefined {
   );
   return (isAfterwards === true ? own : calls?.[0])?.enclosure;
 }
-
-export function noteOuterBegin(client: SqlRunner): void {
-  for (const call of outerCalls.getStore() ?? []) if (call.begun?.isOpen !== true) call.begun = transactionOf(client);
-}
-
-/** The `pg` clients on which decorators and interceptors around the caller have a transaction. */
-export const outerClients = (): readonly SqlRunner[] =>
-  (outerCalls.getStore() ?? []).flatMap(({ begun }) => (begun?.isOpen === true ? [begun.client] : []));
 
 /** Keeps the locks until the promise of `call` has settled. It rejects if one was lost before. */
 function enclose<Result>(locks: readonly object[], call: () => Result): Result | Promise<unknown> {

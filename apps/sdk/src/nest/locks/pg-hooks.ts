@@ -2,43 +2,68 @@
 // That also shows it the transactions of every library that runs on `pg`.
 import { AsyncResource } from 'node:async_hooks';
 import Module from 'node:module';
-import { connectHolder, noteBorrowed, type PgPool, type Served } from './crowded-pools.js';
-import { noteOuterBegin } from './outer-calls.js';
-import { noteBegin } from './pg-transactions.js';
+import { Crowd, type PgPool, type PoolGauge, type Served } from './crowded-pools.js';
+import { noteBegin, noteBusy } from './pg-transactions.js';
 import { isInLockedCall, notePgStatement } from './transactions.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
 
 type Query = (this: SqlRunner, ...args: unknown[]) => unknown;
-type Connect = (this: PgPool, callback?: Served) => unknown;
+type ObservedPool = PgPool & {
+  readonly idleCount: number;
+  on(event: 'acquire', listener: (client: object) => void): unknown;
+};
+type Connect = (this: ObservedPool, callback?: Served) => unknown;
+type Acquire = (this: object, ...args: unknown[]) => unknown;
 
 const PG_MAIN = /[\\/]pg[\\/]lib[\\/]index\.js$/;
 const BEGIN = /^\s*(?:begin|start)\b/i;
 
-const hooked = new WeakSet<object>();
-const pools = new WeakSet<PgPool>();
+/** Knex and Sequelize keep their `pg` clients in pools of their own. */
+const OTHER_POOLS: readonly (readonly [main: RegExp, gaugeOf: (pool: object) => PoolGauge])[] = [
+  [
+    /[\\/]tarn[\\/]dist[\\/]tarn\.js$/,
+    (pool) => ({ size: () => Object(pool).max, hasQueue: () => Object(pool).numPendingAcquires() > 0 }),
+  ],
+  [
+    /[\\/]sequelize-pool[\\/]lib[\\/]index\.js$/,
+    (pool) => ({ size: () => Object(pool).maxSize, hasQueue: () => Object(pool).waiting > 0 }),
+  ],
+];
 
-/** Covers each copy of `pg` that the process has loaded, because a library may bring its own. */
-export function hookPg(): void {
+const hooked = new WeakSet<object>();
+const crowds = new WeakMap<object, Crowd>();
+
+/**
+ * Covers each copy of `pg` that the process has loaded, because a library may bring its own.
+ * @param sources a `DataSource` among them shows its `pg`, even in a bundle
+ */
+export function hookPg(sources: readonly object[]): void {
   // webpack replaces the calls of `createRequire` that it recognises.
   const { cache } = Reflect.get(Module, 'createRequire')(process.execPath);
-  for (const path of Object.keys(cache).filter((each) => PG_MAIN.test(each))) {
-    const { Client, Pool } = Object(cache[path]?.exports);
-    // A test may have replaced the module.
-    if (!Client?.prototype?.query || !Pool?.prototype?.connect || hooked.has(Client)) continue;
-    hooked.add(Client);
-    Client.prototype.query = noting(Client.prototype.query);
-    Pool.prototype.connect = favouringHolders(Pool.prototype.connect);
+  const loaded = (main: RegExp): unknown[] =>
+    Object.keys(cache).flatMap((path) => (main.test(path) ? [cache[path]?.exports] : []));
+  for (const pg of [...loaded(PG_MAIN), ...sources.map((source) => Object(source).driver?.postgres)]) {
+    wrap(Object(pg).Client, 'query', noting);
+    wrap(Object(pg).Pool, 'connect', favouringHolders);
   }
+  for (const [main, gaugeOf] of OTHER_POOLS)
+    for (const library of loaded(main)) wrap(Object(library).Pool, 'acquire', notingBorrowed(gaugeOf));
+}
+
+function wrap<Method>(type: unknown, name: string, wrapper: (method: Method) => Method): void {
+  const { prototype } = Object(type);
+  // A test may have replaced the module.
+  if (typeof prototype?.[name] !== 'function' || hooked.has(prototype)) return;
+  hooked.add(prototype);
+  prototype[name] = wrapper(prototype[name]);
 }
 
 const noting = (query: Query): Query =>
   function (...args) {
     const text: unknown = typeof args[0] === 'string' ? args[0] : Object(args[0]).text;
     const statement = typeof text === 'string' ? text : '';
-    if (BEGIN.test(statement)) {
-      noteBegin(this);
-      noteOuterBegin(this);
-    }
+    if (BEGIN.test(statement)) noteBegin(this);
+    noteBusy(this);
     notePgStatement(this, statement);
     return query.apply(this, args);
   };
@@ -51,11 +76,36 @@ function inThisContext(callback: Served): Served {
 
 const favouringHolders = (connect: Connect): Connect =>
   function (callback) {
-    if (!pools.has(this)) pools.add(this.on('acquire', (client) => noteBorrowed(client, this)));
+    const crowd = crowds.get(this) ?? crowdOfPg(this);
     // The pool calls back in the context of whoever releases a connection, whose call would take the statements for its own.
     const bound = callback && inThisContext(callback);
     if (!isInLockedCall()) return connect.call(this, bound);
-    const request = (served: Served): void => connectHolder(this, (each) => void connect.call(this, each), served);
+    const request = (served: Served): void =>
+      crowd.connectHolder(this, (each) => void connect.call(this, each), served);
     if (bound !== undefined) return request(bound);
     return new Promise((resolve, reject) => request((error, client) => (error ? reject(error) : resolve(client))));
   };
+
+function crowdOfPg(pool: ObservedPool): Crowd {
+  const crowd = new Crowd({
+    size: () => pool.options.max,
+    hasQueue: () => pool.waitingCount > 0 && pool.idleCount === 0,
+  });
+  pool.on('acquire', (client) => crowd.noteBorrowed(client));
+  crowds.set(pool, crowd);
+  return crowd;
+}
+
+const notingBorrowed =
+  (gaugeOf: (pool: object) => PoolGauge) =>
+  (acquire: Acquire): Acquire =>
+    function (...args) {
+      const crowd = crowds.get(this) ?? new Crowd(gaugeOf(this));
+      crowds.set(this, crowd);
+      const request = acquire.apply(this, args);
+      // The caller gets the rejection.
+      Promise.resolve(Object(request).promise ?? request)
+        .then((client) => crowd.noteBorrowed(Object(client)))
+        .catch(() => undefined);
+      return request;
+    };

@@ -9,24 +9,32 @@ export type PgTransaction = {
   /** False for a statement that commits by itself, and after the end. */
   isOpen: boolean;
   hasEnded: boolean;
+  /** When it last had an answer. Infinity while a statement runs. */
+  idleSinceMs: number;
 };
 
 const current = new WeakMap<SqlRunner, PgTransaction>();
 const begun = chainStore<PgTransaction>();
+const unended = new Set<PgTransaction>();
+
+/** Those that have sent BEGIN, and have not ended. */
+export const begunTransactions: ReadonlySet<PgTransaction> = unended;
 
 /** The transaction of the statement that the client is about to send. Undefined for the native driver, which has no events. */
 export function transactionOf(client: SqlRunner): PgTransaction | undefined {
   const known = current.get(client);
   const { connection } = Object(client);
   if (known !== undefined || !(connection instanceof EventEmitter)) return known;
-  const transaction = { client, hasEnded: false, isOpen: ['T', 'E'].includes(Object(client).getTransactionStatus?.()) };
+  const isOpen = ['T', 'E'].includes(Object(client).getTransactionStatus?.());
+  const transaction = { client, isOpen, hasEnded: false, idleSinceMs: Infinity };
   const end = (): void => {
     Object.assign(transaction, { isOpen: false, hasEnded: true });
     current.delete(client);
+    unended.delete(transaction);
     connection.off('readyForQuery', onReady).off('end', end);
   };
   const onReady = ({ status }: { readonly status: string }): void =>
-    status === 'I' ? end() : void (transaction.isOpen = true);
+    status === 'I' ? end() : void Object.assign(transaction, { isOpen: true, idleSinceMs: performance.now() });
   // Ahead of the client's own listener, which calls back the code that sends the next statement.
   connection.prependListener('readyForQuery', onReady).on('end', end);
   current.set(client, transaction);
@@ -34,7 +42,16 @@ export function transactionOf(client: SqlRunner): PgTransaction | undefined {
 }
 
 /** Marks the rest of the function that sends BEGIN. Nothing encloses that function, so `run` is of no use. */
-export const noteBegin = (client: SqlRunner): void => begun.enterWith(transactionOf(client));
+export function noteBegin(client: SqlRunner): void {
+  const transaction = transactionOf(client);
+  if (transaction !== undefined) unended.add(transaction);
+  begun.enterWith(transaction);
+}
+
+export function noteBusy(client: SqlRunner): void {
+  const transaction = current.get(client);
+  if (transaction !== undefined) transaction.idleSinceMs = Infinity;
+}
 
 /** The client whose open transaction was begun in this async context. That does not prove that the caller writes through it. */
 export function inheritedClient(): SqlRunner | undefined {

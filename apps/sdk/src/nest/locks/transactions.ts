@@ -7,9 +7,7 @@ import { failTransaction } from '../../fencing/transaction-state.js';
 import { chainStore, enclosingFrames } from '../../locks/call-chain.js';
 import { hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
-import { poolOf, type PgPool } from './crowded-pools.js';
 import { Enclosure } from './enclosure.js';
-import { outerClients } from './outer-calls.js';
 import { inheritedClient, transactionOf, type PgTransaction } from './pg-transactions.js';
 import type { TransactionSource } from './transaction-source.js';
 
@@ -68,16 +66,6 @@ export class CallTransactions {
   get inherited(): readonly Enclosure[] {
     const client = inheritedClient();
     return client === undefined ? [] : [enclosureOfClient(client)];
-  }
-
-  /** The connection that the caller has of each `pg` pool. */
-  get connections(): ReadonlyMap<PgPool, object> {
-    const connections = new Map<PgPool, object>();
-    const note = (pool: PgPool | undefined, connection: object): unknown => pool && connections.set(pool, connection);
-    for (const client of [...outerClients(), inheritedClient(), ...[...this.#clients].filter(mayBeOpen)])
-      if (client !== undefined) note(poolOf(client), client);
-    for (const runner of this.#runners) if (isActive(runner)) note(poolOf(dataSourceOf(runner)), runner);
-    return connections;
   }
 
   /** The caller's transaction on this database. */
