@@ -206,9 +206,13 @@ const orm = await MikroORM.init({ clientUrl: process.env.DATABASE_URL, entities 
   const IN_TRANSACTION: Readonly<Record<string, string>> = {
     pg: `pool.connect().then(async (tx) => {
       await tx.query('BEGIN');
-      await use(tx, async (text) => (await tx.query(text)).rows);
-      await tx.query('COMMIT');
-      tx.release();
+      try {
+        await use(tx, async (text) => (await tx.query(text)).rows);
+        await tx.query('COMMIT');
+      } finally {
+        await tx.query('ROLLBACK');
+        tx.release();
+      }
     })`,
     TypeORM: 'db.transaction((tx) => use(tx, (text) => tx.query(text)))',
     Prisma:
