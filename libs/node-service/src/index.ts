@@ -38,7 +38,7 @@ export { wireRecord } from './wire/wire-record.js';
 export { WireError, errorBodyOfReplica, wireError } from './wire/wire-error.js';
 export type { PageRequest } from './monitoring/browse/listing.js';
 export { AccessControl } from './auth/access-control.js';
-export { Logins, type Admission, type LoginTerms } from './auth/logins.js';
+export type { Admission, Logins, LoginTerms } from './auth/logins.js';
 export { AuthAdministration } from './auth/auth-administration.js';
 export { ANONYMOUS, principalOf, type Credentials, type Principal } from './auth/principal.js';
 export type { ConnectionSlot } from './limits/connection-slots.js';

@@ -45,7 +45,7 @@ const TAGS = {
   7: { checkStart: 60, rolloutAnswer: 61 },
   8: { syncCommit: 62, syncPlan: 63 },
   9: { revisionJump: 25, timedEnter: 34, timedEnd: 35, leaseRetime: 36, syncStep: 68 },
-  10: { lockOverrun: 37, authLogin: 69 },
+  10: { lockOverrun: 37, authLogin: 69, authIssuerKeys: 70 },
 };
 
 it('has exactly the recorded commands, with their tags and cluster versions', () => {

@@ -109,6 +109,7 @@ export {
   tokenIdOf,
   type AuthCommand,
   type IssueCommand,
+  type IssuerKeySet,
   type LoginCommand,
   type RoleCommand,
   type StoredCredential,

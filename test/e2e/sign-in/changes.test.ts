@@ -3,12 +3,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@latchkey/sdk';
 import { generateKeyPair } from 'jose';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { createLoggers } from '../../../apps/server/src/logging/part-logger.js';
-import { IssuerKeys } from '../../../apps/server/src/settings/trust/issuer-keys.js';
 import { callCli } from '../../support/in-process-cli.js';
 import { logIn, TestIssuer, writeTrustFile } from '../../support/issuer.js';
 import { SecuredCluster } from '../../support/secured-cluster.js';
-import { PATIENT_CLIENT } from '../../support/stalls.js';
+import { PATIENT_CLIENT, STEADY_LEADER } from '../../support/stalls.js';
 
 let issuer: TestIssuer;
 let other: TestIssuer;
@@ -79,14 +77,29 @@ it('warns a client whose identity changes', async () => {
     .toContain('from "moved:first" to "moved:second"');
 });
 
-it("passes a removed rule's token only to the same caller of the same issuer, with the new rule's roles", async () => {
-  const token = await useRules('old', {}, issuer.rule({ name: 'beside', claims: { team: 'beside' } }));
-  expect(await ask(issuer.sign({ team: 'beside' }), token)).toMatchObject(refused('token'));
-  await useRules('new', { roles: ['weak'] }, other.rule({ name: 'foreign' }));
+it("passes a token to another rule only for the same caller of the same issuer, with that rule's roles", async () => {
+  const beside = issuer.rule({ name: 'beside', claims: { team: 'beside' }, identityClaim: 'job', roles: ['weak'] });
+  const foreign = other.rule({ name: 'foreign' });
+  const token = await useRules('old', {}, beside, foreign);
+  const moved = { token, identity: 'old:pod', roles: ['weak'] };
+  expect(await ask(issuer.sign({ team: 'beside', sub: 'other', job: 'pod' }), token)).toMatchObject(refused('token'));
+  expect(await ask(other.sign(), token)).toMatchObject(refused('token'));
+  expect(await ask(issuer.sign({ team: 'beside', job: 'other' }), token)).toMatchObject(moved);
+  expect(await ask(issuer.sign(), token)).toMatchObject({ ...moved, roles: ['shop'] });
+
+  await useRules('new', { roles: ['weak'] }, foreign);
   expect(await ask(other.sign(), token)).toMatchObject(refused('token'));
   expect(await ask(issuer.sign({ sub: 'other' }), token)).toMatchObject(refused('token'));
   expect(await ask(issuer.sign({ team: 'other' }), token)).toMatchObject(refused('claims'));
-  expect(await ask(issuer.sign(), token)).toMatchObject({ token, identity: 'old:pod', roles: ['weak'] });
+  expect(await ask(issuer.sign(), token)).toMatchObject(moved);
+});
+
+it('does not take an unverified address for the caller of another rule', async () => {
+  await useRules('any', {}, issuer.rule({ name: 'mail', claims: { team: 'mail' }, identityClaim: 'email' }));
+  const email = 'ada@example.com';
+  const { token } = await ask(issuer.sign({ team: 'mail', email }));
+  expect(await ask(issuer.sign({ email, email_verified: false }), token)).toMatchObject(refused('token'));
+  expect(await ask(issuer.sign({ email }), token)).toMatchObject({ identity: `mail:${email}` });
 });
 
 it('gives a token the roles of a rule that is added in front of its own', async () => {
@@ -95,23 +108,38 @@ it('gives a token the roles of a rule that is added in front of its own', async 
   expect(await ask(issuer.sign(), token)).toMatchObject({ token, identity: 'behind:pod', roles: ['weak'] });
 });
 
-it('takes a key that only another node has fetched before an outage, but none that it has seen withdrawn', async () => {
+it('follows the keys that only another node has fetched before an outage, and writes only changed ones', async () => {
   using own = await TestIssuer.start();
-  const address = { url: own.url, caFile: String(own.rule()['caFile']), bearerFile: undefined };
-  const keys = new IssuerKeys(
-    address,
-    createLoggers({ nodeId: 'n2', levels: { general: 'silent', byPart: new Map() } }).part('node'),
-  );
-  await own.publishKey();
-  await keys.refresh();
-  const withdrawn = own.published.shift();
-  await keys.refresh();
+  const LATCHKEY_TRUST_FILE = writeTrustFile([own.rule({ roles: ['admin'] })]);
+  await using three = await SecuredCluster.start({ settings: { ...STEADY_LEADER, LATCHKEY_TRUST_FILE } });
+  const at = async (id: string, jwt: Promise<string>) => (await logIn(three.nodes.url(id), await jwt)).body;
+  const lastIndex = async () => (await three.admin<{ appliedIndex: number }>('GET', '/v1/status')).appliedIndex;
+  await at('n2', own.sign());
+  await at('n1', own.sign());
+  const indexBefore = await lastIndex();
+  expect(await at('n1', own.sign({}, issuer.key))).toMatchObject(refused('signature'));
+  expect(await lastIndex()).toBe(indexBefore);
+
+  own.published.length = 0;
   const added = await own.publishKey();
-  const stored = () => JSON.stringify([withdrawn, ...own.published]);
+  await at('n1', own.sign({}, issuer.key));
   own.isDown = true;
-  await expect(keys.refresh()).rejects.toThrow('cannot fetch');
-  expect(await keys.verify(await own.sign({}, added), stored)).toMatchObject({ sub: 'pod' });
-  await expect(keys.verify(await own.sign(), stored)).rejects.toThrow('cannot fetch');
+  await expect.poll(() => at('n2', own.sign({}, added))).toMatchObject({ identity: 'shop:pod' });
+  expect(await at('n2', own.sign())).toMatchObject({ code: 'UNAVAILABLE' });
+});
+
+it('refuses a key that was withdrawn after the last login, after a restart during an outage', async () => {
+  const token = await useRules('withdrawn');
+  const [withdrawn, unpublished] = [issuer.key, await other.publishKey()];
+  issuer.published.length = 0;
+  issuer.key = await issuer.publishKey();
+  // This makes the node fetch the keys, and is no login.
+  expect(await ask(issuer.sign({}, unpublished))).toMatchObject(refused('signature'));
+  issuer.isDown = true;
+  onTestFinished(() => void (issuer.isDown = false));
+  await restart();
+  await expect.poll(() => ask(issuer.sign(), token)).toMatchObject({ token });
+  expect(await ask(issuer.sign({}, withdrawn), token)).toMatchObject({ code: 'UNAVAILABLE' });
 });
 
 it('extends tokens after every node has restarted during an outage of the issuer, and reports the outage', async () => {
@@ -120,7 +148,7 @@ it('extends tokens after every node has restarted during an outage of the issuer
   issuer.isDown = other.isDown = true;
   await delay(1_000);
   await restart();
-  expect(await ask(issuer.sign({ jti: 'unseen' }), token)).toMatchObject({ token, identity: 'steady:pod' });
+  await expect.poll(() => ask(issuer.sign({ jti: 'unseen' }), token)).toMatchObject({ token, identity: 'steady:pod' });
 
   const forged = { ...issuer.key, privateKey: (await generateKeyPair('RS256')).privateKey };
   const unknown = { code: 'UNAVAILABLE' };

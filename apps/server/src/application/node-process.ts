@@ -123,7 +123,9 @@ export async function buildNode(
     start: async () => {
       // Fastify finishes its routes when it listens, which it does not behind a `Front`.
       await app.getHttpAdapter().getInstance().ready();
-      await app.get<NodeService>(NODE_SERVICE).start();
+      const service = app.get<NodeService>(NODE_SERVICE);
+      await service.start();
+      if (settings.trust !== undefined) settings.trust.store = service.logins;
       app.getHttpServer().once('close', logWarnings(app.get(NodeStatus), loggers.part('node')));
       end = stopNode;
     },

@@ -3,12 +3,19 @@ import type { EarlyRenewals } from '../leases/early-renewals/early-renewals.js';
 import { AccessChanges } from '../auth/access-changes.js';
 import { AccessControl } from '../auth/access-control.js';
 import { ConfiguredTokens, type ConfiguredTokensParts } from '../auth/configured-tokens.js';
+import { Logins } from '../auth/logins.js';
+import type { RandomSource } from '../ports/random.js';
 
-type Parts = Omit<ConfiguredTokensParts, 'reader'> & { readonly node: ClusterNode; readonly early: EarlyRenewals };
+type Parts = Omit<ConfiguredTokensParts, 'reader'> & {
+  readonly node: ClusterNode;
+  readonly early: EarlyRenewals;
+  readonly random: RandomSource;
+};
 
 /** `start` and `stop` include the node's own. */
 type AttachedAccess = {
   readonly access: AccessControl;
+  readonly logins: Logins;
   readonly start: () => Promise<void>;
   readonly stop: () => Promise<void>;
 };
@@ -24,7 +31,9 @@ export function attachAccess(parts: Parts): AttachedAccess {
   const changes = new AccessChanges(reader, clock);
   node.state.onApply(() => changes.check());
   node.state.onReplaced(() => changes.check());
+  const readBarrier = (): Promise<unknown> => node.serving.readBarrier();
   return {
+    logins: new Logins({ ...parts, reader, readBarrier, version: node.clusterVersion }),
     access: new AccessControl({
       reader: {
         get auth() {
@@ -37,7 +46,7 @@ export function attachAccess(parts: Parts): AttachedAccess {
       tokens,
       changes,
       clock,
-      readBarrier: () => node.serving.readBarrier(),
+      readBarrier,
     }),
     start: async () => {
       await node.start();

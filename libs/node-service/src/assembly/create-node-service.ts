@@ -47,7 +47,7 @@ import { ANONYMOUS, type Principal } from '../auth/principal.js';
 import { attachRollouts } from '../config/rollouts/attach-rollouts.js';
 import { excuseNewcomers } from '../config/readers/departed-newcomers.js';
 import { HoldWatches } from '../locks/hold-watches.js';
-import { Logins } from '../auth/logins.js';
+import type { Logins } from '../auth/logins.js';
 
 /** Bounds the keys and values of the history: with values of 512 KiB, the default number of revisions would take 50 GB. */
 export const MAX_HISTORY_BYTES = 256 * 1024 * 1024;
@@ -113,7 +113,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const heldReports = gathers(parts) ? new HeldReports(clock, node.state.reader) : undefined;
   const proposer = new Proposer(replica, node.clusterVersion, heldReports);
   const early = attachEarlyRenewals({ options, clock, node, events }, loggers);
-  const { access, ...lifecycle } = attachAccess({ options, clock, node, early, proposer, logger });
+  const { access, ...lifecycle } = attachAccess({ options, clock, node, early, proposer, random, logger });
   const core: Core = { options, access, clock, node, events, proposer };
   const { reader } = node.state;
   const { status, ...reports } = attachReports(core, loggers);
@@ -168,7 +168,6 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
     access,
     slots: new ConnectionSlots(access, clock, identityLimits),
     auth: new AuthAdministration(access, reader, random),
-    logins: new Logins({ reader, proposer, random, clock, version: node.clusterVersion }),
     ...lifecycle,
     connect: (link, principal, slot) =>
       new ClientConnection({ ...connectionParts, gate: new LoadGate(early, clock) }, link, principal, slot),

@@ -7,6 +7,7 @@ import {
   MAX_LOGINS,
   MAX_LOGINS_PER_IDENTITY,
   MAX_LOGINS_PER_RULE,
+  type IssuerKeySet,
   type LoginCommand,
   type Refusal,
   type StateReader,
@@ -29,22 +30,21 @@ export type LoginTerms = { readonly identity: string; readonly roles: readonly s
 
 /** A JWT that at least one rule admits. */
 export type Admission = {
-  /** The terms of each rule that admits it, in the order of the rules. */
-  readonly terms: readonly [LoginTerms, ...LoginTerms[]];
+  /** Those of the first such rule. */
+  readonly terms: LoginTerms;
   /** A short ASCII name of its issuer. */
   readonly issuer: string;
-  /** The public keys that this node has fetched from the issuer, or empty. */
-  readonly issuerKeys: string;
-  /** Whether an identity has the prefix of any rule. */
-  readonly hasRule: (identity: string) => boolean;
+  /** Whether the JWT names the caller that an identity of the same issuer stands for. */
+  readonly isCallerOf: (identity: string) => boolean;
 };
 
-const claimOf = (identity: string): string => identity.slice(identity.indexOf(':'));
+const AS_CLUSTER = { type: 'none', credential: CLUSTER_IDENTITY } as const;
 
 type LoginParts = {
   readonly reader: Pick<StateReader, 'auth'>;
   readonly proposer: Pick<Proposer, 'propose'>;
-  readonly version: Pick<ClusterVersion, 'require'>;
+  readonly version: Pick<ClusterVersion, 'current' | 'require'>;
+  readonly readBarrier: () => Promise<unknown>;
   readonly random: RandomSource;
   readonly clock: Pick<Clock, 'wallTimeMs'>;
 };
@@ -62,43 +62,55 @@ export class Logins {
     await version.require('signing in', BEHAVIOURS.release2);
     const token = extended ?? newToken(random);
     const { credential } = principalOf({ token });
+    const isExtension = extended !== undefined;
+    // This node may be behind, and the token's identity decides the terms.
+    if (isExtension && !reader.auth.logins.all.has(credential)) await this.catchUp();
     const terms = this.termsFor(credential, admission);
     const { identity, roles, ttlMs } = terms;
-    const isExtension = extended !== undefined;
-    const { issuer } = admission;
-    const fetched = bytesOfText(admission.issuerKeys);
-    // Keys that are too large must still replace the stored ones, which the issuer may have withdrawn.
-    const keys = fetched.length > MAX_ISSUER_KEYS_BYTES ? '[]' : fetched;
-    const issuerKeys = keys === reader.auth.keysOf(issuer) ? '' : keys;
-    const command = { isExtension, credential, identity: bytesOfText(identity), issuer, issuerKeys, roles, ttlMs };
-    const refusal = await this.propose({ type: 'authLogin', ...command });
+    const command = { isExtension, credential, identity: bytesOfText(identity), roles, ttlMs };
+    const refusal = await this.propose({ type: 'authLogin', issuer: admission.issuer, ...command });
     if (refusal !== null) throw this.explained(refusal, terms, isExtension);
     const stored = reader.auth.logins.all.get(credential);
     if (stored === undefined) throw wireError('UNAVAILABLE', 'the token was revoked during the login; retry');
     return { token, ...wireToken(credential, stored), ttlMs };
   }
 
-  /** The keys of an issuer as of its last login, if the token is one of its logins. They may be outdated, so they revive no expired one. */
-  storedKeys(token: string, issuer: string): string | undefined {
-    const { auth } = this.parts.reader;
-    const own = auth.logins.all.get(principalOf({ token }).credential);
-    const isValid = own !== undefined && own.expiresAtMs > this.parts.clock.wallTimeMs();
-    const keys = isValid && auth.issuerOf(own.identity) === issuer ? auth.keysOf(issuer) : undefined;
-    return keys && textOfBytes(keys);
+  /** Whether the token is a login that has not expired. Afterwards, the stored keys are up to date too. @throws WireError */
+  async isValid(token: string): Promise<boolean> {
+    await this.catchUp();
+    const own = this.parts.reader.auth.logins.all.get(principalOf({ token }).credential);
+    return own !== undefined && own.expiresAtMs > this.parts.clock.wallTimeMs();
   }
 
-  /**
-   * The first terms decide the roles. A token keeps its identity, which owns its client's leases: also if a rule is added
-   * in front, and if its rule is gone, as after a renaming, but another admits the same caller of the same issuer.
-   */
-  private termsFor(credential: string, { terms, issuer, hasRule }: Admission): LoginTerms {
+  /** The stored keys of an issuer, if they were fetched after the given time. */
+  keysAfter(issuer: string, afterMs: number): IssuerKeySet | null {
+    const { keys, fetchedAtMs } = this.parts.reader.auth.keysOf(issuer);
+    return keys !== '' && fetchedAtMs > afterMs ? { keys: textOfBytes(keys), fetchedAtMs } : null;
+  }
+
+  /** Writes nothing if the stored keys are the same or newer. @throws ReplicaError, WireError */
+  async storeKeys(issuer: string, { keys: text, fetchedAtMs }: IssuerKeySet): Promise<void> {
+    const { reader, proposer, version } = this.parts;
+    const bytes = bytesOfText(text);
+    // Keys that are too large must still remove the stored ones, which the issuer may have withdrawn.
+    const keys = bytes.length > MAX_ISSUER_KEYS_BYTES ? '' : bytes;
+    const isNews = (stored = reader.auth.keysOf(issuer)): boolean =>
+      stored.keys !== keys && stored.fetchedAtMs < fetchedAtMs;
+    if (version.current < BEHAVIOURS.release2 || !isNews()) return;
+    await this.catchUp();
+    if (isNews()) await proposer.propose([{ type: 'authIssuerKeys', issuer, keys, fetchedAtMs }], AS_CLUSTER);
+  }
+
+  private async catchUp(): Promise<void> {
+    await this.parts.readBarrier().catch((error: unknown) => Promise.reject(new WireError(bodyOf(error))));
+  }
+
+  /** A token keeps its identity, which owns its client's leases, whichever rule admits the same caller now. */
+  private termsFor(credential: string, { terms, issuer, isCallerOf }: Admission): LoginTerms {
     const { auth } = this.parts.reader;
-    const stored = auth.logins.all.get(credential);
-    if (stored === undefined) return terms[0];
-    const own = textOfBytes(stored.identity);
-    const isOrphan = !hasRule(own) && auth.issuerOf(stored.identity) === issuer;
-    const isKept = terms.some(({ identity }) => (isOrphan ? claimOf(identity) === claimOf(own) : identity === own));
-    return isKept ? { ...terms[0], identity: own } : terms[0];
+    const own = auth.logins.all.get(credential)?.identity;
+    const isKept = own !== undefined && auth.issuerOf(own) === issuer && isCallerOf(textOfBytes(own));
+    return isKept ? { ...terms, identity: textOfBytes(own) } : terms;
   }
 
   /** Extensions go first, so that new logins cannot make a running client lose its token. */
@@ -112,7 +124,7 @@ export class Logins {
         (resolve) => void (isUrgent ? this.waiting.unshift(resolve) : this.waiting.push(resolve)),
       );
     try {
-      const { outcomes } = await this.parts.proposer.propose([command], { type: 'none', credential: CLUSTER_IDENTITY });
+      const { outcomes } = await this.parts.proposer.propose([command], AS_CLUSTER);
       return outcomes[0]?.type === 'refused' ? outcomes[0] : null;
     } catch (error) {
       const body = bodyOf(error);

@@ -28,7 +28,7 @@ export function needsSteps(state: ReplicatedState, batches: EntryBatches, maxWor
 function changesClusterOrAuth(command: Command): boolean {
   const { type } = command;
   if (type === 'schemaChecked') return changesClusterOrAuth(command.command);
-  if (type === 'clusterUpdate' || type === 'revisionJump') return true;
+  if (type === 'clusterUpdate' || type === 'revisionJump' || type === 'authIssuerKeys') return true;
   return type === 'authIssue' || type === 'authLogin' || type === 'authRevoke' || type === 'authRole';
 }
 

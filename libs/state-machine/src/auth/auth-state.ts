@@ -2,7 +2,13 @@ import type { LeaseId } from '../ids.js';
 import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows.js';
 import { AuditLog } from './audit-log.js';
 import { CREDENTIAL, GRANTS, LONG_TEXT, TEXT } from './auth-codec.js';
-import { ADMIN_ROLE, CLUSTER_IDENTITY, type StoredCredential, type StoredGrant } from './command-types.js';
+import {
+  ADMIN_ROLE,
+  CLUSTER_IDENTITY,
+  type IssuerKeySet,
+  type StoredCredential,
+  type StoredGrant,
+} from './command-types.js';
 import { LoginTable, ruleOfLogin } from './login-table.js';
 import { Permissions } from './permissions.js';
 import { RowTable } from './row-table.js';
@@ -46,7 +52,7 @@ export class AuthState {
   readonly logins = new LoginTable();
   readonly roles = new RowTable(SECTIONS.roles, GRANTS);
   readonly audit = new AuditLog();
-  /** The flag `enabled`, one for each bootstrap or recovery token that has been used, and what `setIssuer` stores. */
+  /** The flag `enabled`, one for each bootstrap or recovery token that has been used, and what is known of issuers. */
   readonly #marks = new RowTable(SECTIONS.authMarks, LONG_TEXT);
   readonly #leaseOwners = new RowTable(SECTIONS.leaseOwners, TEXT);
   readonly #leaseCounts = new Map<string, number>();
@@ -99,18 +105,23 @@ export class AuthState {
     this.#actors.delete(credential);
   }
 
-  /** Remembers the issuer of a login's rule, and that issuer's keys unless they are empty. */
-  setIssuer(identity: string, issuer: string, keys: string): void {
+  /** Remembers the issuer of a login's rule. */
+  setIssuer(identity: string, issuer: string): void {
     if (this.issuerOf(identity) !== issuer) this.#marks.set(`issuer:${ruleOfLogin(identity)}`, issuer);
-    if (keys !== '') this.#marks.set(`keys:${issuer}`, keys);
   }
 
   issuerOf(identity: string): string | undefined {
     return this.#marks.all.get(`issuer:${ruleOfLogin(identity)}`);
   }
 
-  keysOf(issuer: string): string | undefined {
-    return this.#marks.all.get(`keys:${issuer}`);
+  setKeys(issuer: string, { keys, fetchedAtMs }: IssuerKeySet): void {
+    this.#marks.set(`keys:${issuer}`, keys);
+    this.#marks.set(`fetched:${issuer}`, String(fetchedAtMs));
+  }
+
+  keysOf(issuer: string): IssuerKeySet {
+    const { all } = this.#marks;
+    return { keys: all.get(`keys:${issuer}`) ?? '', fetchedAtMs: Number(all.get(`fetched:${issuer}`) ?? 0) };
   }
 
   /** The token, certificate subject or login, even if it has expired. */

@@ -71,9 +71,12 @@ export type LoginCommand = Pick<IssueCommand, 'credential' | 'identity' | 'roles
   readonly isExtension: boolean;
   /** Names the issuer of the JWT. */
   readonly issuer: string;
-  /** The issuer's public keys, for nodes that start while it is down. Empty keeps the stored ones. */
-  readonly issuerKeys: string;
 };
+
+/** The public keys of an issuer, and when a node fetched them. */
+export type IssuerKeySet = { readonly keys: string; readonly fetchedAtMs: number };
+
+export type IssuerKeysCommand = IssuerKeySet & { readonly type: 'authIssuerKeys'; readonly issuer: string };
 
 export type RevokeCommand = Forcible & { readonly type: 'authRevoke'; readonly credential: string };
 
@@ -88,6 +91,7 @@ export type RoleCommand = Forcible & {
 export type AuthCommand =
   | IssueCommand
   | LoginCommand
+  | IssuerKeysCommand
   | RevokeCommand
   | RoleCommand
   | ({ readonly type: 'auditNote' } & AuditNote);

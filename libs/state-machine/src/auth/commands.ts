@@ -9,7 +9,7 @@ import { audit } from './audit-trail.js';
 import { changeRole, issue, revoke, type AuthResult } from './auth-changes.js';
 import { GRANTS, NOTE, TEXT, TEXTS } from './auth-codec.js';
 import { ISSUE_REASONS, ROLE_STEPS, type AuthCommand } from './command-types.js';
-import { LOGIN } from './login.js';
+import { ISSUER_KEYS, LOGIN } from './login.js';
 import { ADMIN_ONLY } from './needs.js';
 
 type AuthDefinition<Type extends AuthCommand['type']> = Pick<
@@ -43,6 +43,7 @@ export const AUTH_COMMANDS: CommandTable<AuthCommand['type']> = {
     change: issue,
   }),
   authLogin: LOGIN,
+  authIssuerKeys: ISSUER_KEYS,
   authRevoke: administrative<'authRevoke'>({
     tag: 65,
     since: BEHAVIOURS.clusterVersion,

@@ -62,7 +62,7 @@ describe('a login', () => {
     expect(cluster.state.auth.stored('t:x')?.roles).toEqual([]);
   });
 
-  it('makes nodes recheck their clients only if it takes something away, and is audited once', () => {
+  it('makes nodes recheck their clients only if it takes something away, and is audited only with new roles', () => {
     const cluster = new Cluster().enable();
     const { auth } = cluster.state;
     const before = auth.changeCount;
@@ -72,6 +72,7 @@ describe('a login', () => {
     });
     expect(changes).toEqual([0, 0, 1, 2]);
     expect(auth.audit.entries().filter(({ action }) => action === 'login')).toMatchObject([
+      { identity: 'ci:job', detail: 'role b' },
       { identity: 'ci:job', detail: 'role a' },
     ]);
   });
@@ -109,7 +110,7 @@ describe('a login', () => {
     expect([...cluster.state.auth.logins.all.keys()]).toEqual(['t:x']);
   });
 
-  it('survives a checkpoint and a backup, with its audit entry and its count', () => {
+  it('survives a checkpoint and a backup, with its audit entry, its count and the newest keys of its issuer', () => {
     const contents = ({ auth }: StateMachine): unknown[] => [
       auth.logins.all.size,
       auth.stored('t:ci:job7'),
@@ -117,9 +118,11 @@ describe('a login', () => {
       auth.keysOf(auth.issuerOf('ci:job') ?? ''),
     ];
     const cluster = new Cluster().enable();
-    cluster.as('admin', login('keys', { identity: 'ci:keys', issuerKeys: 'k'.repeat(MAX_ISSUER_KEYS_BYTES) }));
+    const newest = { keys: 'k'.repeat(MAX_ISSUER_KEYS_BYTES), fetchedAtMs: 2 };
+    for (const keySet of [newest, { keys: 'delayed', fetchedAtMs: 1 }])
+      cluster.as('admin', { type: 'authIssuerKeys', issuer: 'issuer', ...keySet });
     fill(cluster, 'ci:job', 1_000);
-    expect(cluster.state.auth.keysOf('issuer')).toHaveLength(MAX_ISSUER_KEYS_BYTES);
+    expect(cluster.state.auth.keysOf('issuer')).toEqual(newest);
     const rows = rowsOf(cluster.state);
     const backup = new NewClusterRows(decodeMeta(rows[0] ?? expect.fail('no rows')), new AttachedKeys()).take(rows);
     for (const each of [rows, backup]) {

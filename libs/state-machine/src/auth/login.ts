@@ -19,9 +19,9 @@ export const LOGIN: CommandDefinition<'authLogin'> = {
   since: BEHAVIOURS.release2,
   needs: () => ADMIN_ONLY,
   audit: null,
-  encode: (sink, { isExtension, credential, identity, issuer, issuerKeys, roles, ttlMs }) => {
+  encode: (sink, { isExtension, credential, identity, issuer, roles, ttlMs }) => {
     sink.byte(Number(isExtension));
-    for (const text of [credential, identity, issuer, issuerKeys]) sink.text(text);
+    for (const text of [credential, identity, issuer]) sink.text(text);
     TEXTS.encode(sink, roles);
     sink.varint(ttlMs);
   },
@@ -31,7 +31,6 @@ export const LOGIN: CommandDefinition<'authLogin'> = {
     credential: TEXT.decode(source),
     identity: TEXT.decode(source),
     issuer: TEXT.decode(source),
-    issuerKeys: LONG_TEXT.decode(source),
     roles: TEXTS.decode(source),
     ttlMs: source.varint(),
   }),
@@ -44,24 +43,46 @@ export const LOGIN: CommandDefinition<'authLogin'> = {
     if (command.ttlMs === 0 || !Number.isSafeInteger(stored.expiresAtMs)) return refusal('MALFORMED');
     const code = (command.isExtension ? extend : create)(context, command, stored);
     if (code !== null) return refusal(code);
-    auth.setIssuer(command.identity, command.issuer, command.issuerKeys);
+    auth.setIssuer(command.identity, command.issuer);
     hash.mixBytes(rowValue((sink) => LOGIN.encode(sink, command)));
     return { type: 'clusterUpdated', revision: keySpace.revision };
   },
   work: () => 1,
 };
 
+/** Keeps the keys that were fetched last, so that a node that was cut off cannot bring back a withdrawn one. */
+export const ISSUER_KEYS: CommandDefinition<'authIssuerKeys'> = {
+  tag: 70,
+  since: BEHAVIOURS.release2,
+  needs: () => ADMIN_ONLY,
+  audit: null,
+  encode: (sink, { issuer, keys, fetchedAtMs }) => {
+    for (const text of [issuer, keys]) sink.text(text);
+    sink.varint(fetchedAtMs);
+  },
+  decode: (source) => ({
+    type: 'authIssuerKeys',
+    issuer: TEXT.decode(source),
+    keys: LONG_TEXT.decode(source),
+    fetchedAtMs: source.varint(),
+  }),
+  execute: ({ state: { auth, hash, keySpace } }, command) => {
+    if (command.fetchedAtMs > auth.keysOf(command.issuer).fetchedAtMs) auth.setKeys(command.issuer, command);
+    hash.mixBytes(rowValue((sink) => ISSUER_KEYS.encode(sink, command)));
+    return { type: 'clusterUpdated', revision: keySpace.revision };
+  },
+  work: () => 1,
+};
+
 /** Only an existing login of the same identity is extended, so an extension cannot undo a revocation. */
-function extend(
-  { state: { auth } }: ApplyContext,
-  { credential }: LoginCommand,
-  stored: StoredCredential,
-): RefusalCode | null {
+function extend(context: ApplyContext, { credential }: LoginCommand, stored: StoredCredential): RefusalCode | null {
+  const { auth } = context.state;
   const before = auth.logins.all.get(credential);
   if (before?.identity !== stored.identity) return 'AUTH_NOT_FOUND';
   auth.setLogin(credential, { ...stored, createdAtMs: before.createdAtMs });
-  if (stored.expiresAtMs < before.expiresAtMs || before.roles.some((role) => !stored.roles.includes(role)))
-    auth.changed();
+  const losesRole = before.roles.some((role) => !stored.roles.includes(role));
+  if (losesRole || stored.expiresAtMs < before.expiresAtMs) auth.changed();
+  if (losesRole || stored.roles.length > before.roles.length) auditLogin(context, credential, stored);
   return null;
 }
 
@@ -80,10 +101,14 @@ function create(
   removeExpired(context, auth.logins.hasRoomFor(identity) ? keptSinceMs : proposedAtMs);
   if (!auth.logins.hasRoomFor(identity)) return 'AUTH_FULL';
   auth.setLogin(credential, stored);
+  auditLogin(context, credential, stored);
+  return null;
+}
+
+function auditLogin(context: ApplyContext, credential: string, { roles }: StoredCredential): void {
   const detail = formatDetailList(roles.map((role) => `role ${role}`));
   const note = { action: 'login', target: tokenIdOf(credential) ?? '', detail };
-  audit({ ...context, actor: auth.actor(credential, proposedAtMs) }, 'login', note);
-  return null;
+  audit({ ...context, actor: context.state.auth.actor(credential, context.proposedAtMs) }, 'login', note);
 }
 
 /** Spares the logins that may have started a running roll-out, which would abort without its author. */

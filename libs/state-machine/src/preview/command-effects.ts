@@ -44,6 +44,7 @@ const EFFECTS: { readonly [Type in Command['type']]: Effect<Type> } = {
   leaseRenew: executed,
   authIssue: executed,
   authLogin: executed,
+  authIssuerKeys: executed,
   authRevoke: executed,
   authRole: executed,
   clusterUpdate: executed,

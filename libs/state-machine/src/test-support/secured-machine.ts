@@ -20,7 +20,6 @@ export const login = (name: string, terms: Partial<LoginCommand> = {}): Command 
   credential: `t:${name}`,
   identity: 'ci:job',
   issuer: 'issuer',
-  issuerKeys: '',
   roles: ['a'],
   ttlMs: 1_000,
   ...terms,

@@ -48,10 +48,8 @@ export class LoginController {
   })
   async login(@JsonBody() { jwt, token }: LoginBody): Promise<Login> {
     const trust = await this.trust();
-    const { logins } = this.service;
-    // Stored keys may be older than the issuer's, so they only extend a token, and never earn a new one.
-    const admission = await trust.admit(jwt.trim(), (issuer) => (token ? logins.storedKeys(token, issuer) : undefined));
-    return logins.login(admission, token ?? undefined);
+    const extended = token ?? undefined;
+    return this.service.logins.login(await trust.admit(jwt.trim(), extended), extended);
   }
 
   @Post('begin')

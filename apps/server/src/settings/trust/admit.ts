@@ -1,14 +1,11 @@
 import { decodeJwt, errors, type JWTPayload } from 'jose';
 import { checkNewToken, InvalidRequest } from '@latchkey/contracts';
-import { WireError, wireError, type LoginTerms } from '@latchkey/node-service';
-import type { IssuerKeys, StoredKeys } from './issuer-keys.js';
+import { WireError, wireError, type Admission, type LoginTerms } from '@latchkey/node-service';
+import type { IssuerKeys } from './issuer-keys.js';
 import type { TrustRule } from './trust-rules.js';
 
 const MAX_QUOTED_CHARACTERS = 200;
 const MAX_NAMED_RULES = 5;
-
-/** The terms of each rule that admits a JWT, in the order of the file. */
-type Admitted = readonly [LoginTerms, ...LoginTerms[]];
 
 type Failure = { readonly check: string; readonly reason: string; readonly passedCount: number };
 
@@ -22,13 +19,13 @@ const quoted = (claim: unknown): string => JSON.stringify(claim)?.slice(0, MAX_Q
 export async function verifiedClaims(
   jwt: string,
   issuers: ReadonlyMap<string, IssuerKeys>,
-  stored?: StoredKeys,
+  extended?: string,
 ): Promise<JWTPayload> {
   try {
     const { iss } = decodeJwt(jwt);
     const keys = typeof iss === 'string' ? issuers.get(iss) : undefined;
     if (keys === undefined) throw refusal('issuer', `no rule trusts the JWT's issuer, which is ${quoted(iss)}`);
-    const claims = await keys.verify(jwt, stored);
+    const claims = await keys.verify(jwt, extended);
     // The tolerance for clocks is meant for new JWTs only.
     if (Number(claims.exp) * 1_000 <= Date.now()) throw new errors.JWTExpired('', claims);
     return claims;
@@ -51,41 +48,62 @@ function refusalOfJose(error: unknown): WireError {
 }
 
 /** @param claims verified ones @throws WireError, which names the failed checks of the rules that came closest */
-export function admit(claims: JWTPayload, rules: readonly TrustRule[]): Admitted {
-  const results = rules.filter(({ issuer }) => issuer.url === claims.iss).map((rule) => applyRule(rule, claims));
-  const [first, ...others] = results.filter((result) => 'identity' in result);
-  if (first !== undefined) return [first, ...others];
+export function admit(claims: JWTPayload, rules: readonly TrustRule[]): Omit<Admission, 'issuer'> {
+  const ofIssuer = rules.filter(({ issuer }) => issuer.url === claims.iss);
+  const results = ofIssuer.map((rule) => applyRule(rule, claims));
+  const isCallerOf = (identity: string): boolean => {
+    const name = identity.slice(0, identity.indexOf(':'));
+    const own = rules.find((rule) => rule.name === name);
+    // The identity's own rule says which claim names the caller. If it is gone, as after a renaming, its successors do.
+    const naming = own === undefined ? ofIssuer.filter((_, index) => 'identity' in (results[index] ?? {})) : [own];
+    return naming
+      .map((rule) => termsOf({ ...rule, name }, claims))
+      .some((each) => 'identity' in each && each.identity === identity);
+  };
+  const terms = results.find((result) => 'identity' in result);
+  if (terms !== undefined) return { terms, isCallerOf };
   const failures = results.filter((result) => 'check' in result).sort((a, b) => b.passedCount - a.passedCount);
   const closest = failures.filter(({ passedCount }) => passedCount === failures[0]?.passedCount);
   const reasons = [...new Set(closest.map(({ reason }) => reason))].slice(0, MAX_NAMED_RULES);
   throw refusal(closest[0]?.check ?? 'issuer', reasons.join('; ') || "no rule trusts the JWT's issuer");
 }
 
+const failure = ({ name }: TrustRule, check: string, problem: string, passedCount: number = Infinity): Failure => ({
+  check,
+  reason: `rule ${name} ${problem}`,
+  passedCount,
+});
+
 function applyRule(rule: TrustRule, claims: JWTPayload): LoginTerms | Failure {
-  const { name, audience, identityClaim, roles, ttlMs } = rule;
-  if (![claims.aud].flat().includes(audience))
+  if (![claims.aud].flat().includes(rule.audience))
     return {
       check: 'audience',
       reason: `no rule accepts the JWT's audience, which is ${quoted(claims.aud)}`,
       passedCount: 0,
     };
-  const failure = (check: string, problem: string, passedCount: number = Infinity): Failure => ({
-    check,
-    reason: `rule ${name} ${problem}`,
-    passedCount,
-  });
   for (const [index, { path, values }] of rule.claims.entries()) {
     const claim = claimAt(claims, path);
     if (![claim].flat().some((each) => isScalar(each) && values.includes(String(each))))
-      return failure('claims', `does not accept the claim ${path.join('.')}, which is ${quoted(claim)}`, index + 1);
+      return failure(
+        rule,
+        'claims',
+        `does not accept the claim ${path.join('.')}, which is ${quoted(claim)}`,
+        index + 1,
+      );
   }
+  return termsOf(rule, claims);
+}
+
+function termsOf(rule: TrustRule, claims: JWTPayload): LoginTerms | Failure {
+  const { name, identityClaim, roles, ttlMs } = rule;
   // Some issuers let a user enter any address.
   const usesEmail = identityClaim === 'email' || rule.claims.some(({ path }) => path[0] === 'email');
   if (usesEmail && [false, 'false'].some((no) => claims['email_verified'] === no))
-    return failure('claims', 'uses the claim email, but email_verified is false');
+    return failure(rule, 'claims', 'uses the claim email, but email_verified is false');
   const own = claimAt(claims, [identityClaim]);
   if (!isScalar(own) || own === '')
     return failure(
+      rule,
       'identity',
       `takes the identity from the claim ${identityClaim}, which is ${quoted(own)}; set its identityClaim`,
     );
@@ -94,7 +112,11 @@ function applyRule(rule: TrustRule, claims: JWTPayload): LoginTerms | Failure {
     checkNewToken({ identity, roles });
   } catch (error) {
     if (!(error instanceof InvalidRequest)) throw error;
-    return failure('identity', `cannot use the claim ${identityClaim} (${error.body.message}); set its identityClaim`);
+    return failure(
+      rule,
+      'identity',
+      `cannot use the claim ${identityClaim} (${error.body.message}); set its identityClaim`,
+    );
   }
   return { identity, roles, ttlMs };
 }

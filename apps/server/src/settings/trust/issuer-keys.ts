@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createLocalJWKSet, errors, jwtVerify, type JWK, type JWTPayload, type JWTVerifyGetKey } from 'jose';
-import { wireError, type PartLogger } from '@latchkey/node-service';
+import { createLocalJWKSet, errors, jwtVerify, type JWTPayload, type JWTVerifyGetKey } from 'jose';
+import { wireError, type Logins, type PartLogger } from '@latchkey/node-service';
 import { messageOf } from '@latchkey/text';
 import { fetchFromIssuer } from './issuer-fetch.js';
 import type { Issuer } from './trust-rules.js';
@@ -21,57 +21,56 @@ const VERIFY_OPTIONS = {
   clockTolerance: 5,
 };
 
-/** Finds the keys that the cluster has stored, by the `id` of their issuer. */
-export type StoredKeys = (issuerId: string) => string | undefined;
+export type KeyStore = Pick<Logins, 'isValid' | 'keysAfter' | 'storeKeys'>;
 
-/** The last keys that an issuer has published. They are fetched before they are needed, and kept through an outage. */
+/** The last keys of an issuer that any node has fetched. They are fetched before they are needed, and kept through an outage. */
 export class IssuerKeys {
-  /** The discovery document. */
+  /** The discovery document. Null until this node has fetched the keys itself. */
   metadata: { readonly issuer: string } | null = null;
-  /** The fetched keys as a JSON list, in the same order on every node. Empty before the first fetch. */
-  text = '';
   /** Why the last fetch failed. */
   problem: string | null = null;
   readonly id: string;
   private keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] });
-  /** Every key that this node has fetched, as JSON. One that is not in `keys` has been withdrawn. */
-  private readonly seen = new Set<string>();
+  /** `keys` as a JSON list, in the same order on every node. */
+  private published = { keys: '', fetchedAtMs: 0 };
+  private storing: Promise<void> | null = null;
   private fetching: Promise<void> | null = null;
-  private fetchedAtMs = -Infinity;
+  private triedAtMs = -Infinity;
 
   constructor(
     public issuer: Issuer,
     private readonly logger: PartLogger,
+    private readonly store: () => KeyStore | null,
   ) {
     this.id = createHash('sha256').update(issuer.url).digest('base64url');
   }
 
-  /** Whether the last fetch has succeeded. */
-  get isCurrent(): boolean {
-    return this.metadata !== null && this.problem === null;
-  }
-
-  refreshIfDue(): void {
-    if (performance.now() - this.fetchedAtMs >= (this.problem === null ? REFRESH_MS : RETRY_MS))
+  poll(): void {
+    void this.share();
+    if (performance.now() - this.triedAtMs >= (this.problem === null ? REFRESH_MS : RETRY_MS))
       void this.refresh().catch(() => undefined);
   }
 
   /** Resolves to the discovery document. @throws WireError UNAVAILABLE */
   async refresh(): Promise<{ readonly issuer: string }> {
     await (this.fetching ??= this.fetchAfterCooldown().finally(() => (this.fetching = null)));
+    await this.share();
     if (this.problem !== null || this.metadata === null) throw wireError('UNAVAILABLE', this.problem ?? '');
     return this.metadata;
   }
 
   /**
    * Checks the signature and the times.
-   * @param stored is asked only while this node cannot fetch the keys itself
+   * @param extended the token that the JWT is to extend
    * @throws an error of `jose`; WireError UNAVAILABLE if the key may be a new one
    */
-  async verify(jwt: string, stored?: StoredKeys): Promise<JWTPayload> {
-    const text = this.isCurrent ? undefined : stored?.(this.id);
+  async verify(jwt: string, extended?: string): Promise<JWTPayload> {
+    // Stored keys may be of any age. A node without its own uses them only in an outage, and only for a valid token.
+    if (this.metadata === null && !(this.problem !== null && extended && (await this.store()?.isValid(extended))))
+      await this.refresh();
+    await this.share();
     try {
-      return await this.verifyWith(jwt, text === undefined ? this.keys : this.keysWith(JSON.parse(text)));
+      return await this.verifyWith(jwt, this.keys);
     } catch (error) {
       // A new key may have the id of an old one, or none.
       if (!(error instanceof errors.JWSSignatureVerificationFailed || error instanceof errors.JWKSNoMatchingKey))
@@ -81,10 +80,16 @@ export class IssuerKeys {
     }
   }
 
-  /** Another node may have fetched a new key just before the outage. */
-  private keysWith(stored: readonly JWK[]): JWTVerifyGetKey {
-    const unseen = stored.filter((key) => !this.seen.has(JSON.stringify(key)));
-    return createLocalJWKSet({ keys: [...JSON.parse(this.text || '[]'), ...unseen] });
+  /** Takes the cluster's keys if they are newer, and otherwise stores its own. After a failure, the next poll tries again. */
+  private async share(): Promise<void> {
+    const store = this.store();
+    if (store === null) return;
+    const newer = store.keysAfter(this.id, this.published.fetchedAtMs);
+    if (newer !== null) [this.published, this.keys] = [newer, createLocalJWKSet({ keys: JSON.parse(newer.keys) })];
+    await (this.storing ??= store
+      .storeKeys(this.id, this.published)
+      .catch(() => undefined)
+      .finally(() => (this.storing = null)));
   }
 
   private async verifyWith(jwt: string, keys: JWTVerifyGetKey): Promise<JWTPayload> {
@@ -103,8 +108,10 @@ export class IssuerKeys {
   }
 
   private async fetchAfterCooldown(): Promise<void> {
-    await delay(Math.max(0, this.fetchedAtMs + COOLDOWN_MS - performance.now()));
+    await delay(Math.max(0, this.triedAtMs + COOLDOWN_MS - performance.now()));
     const { url } = this.issuer;
+    // Later than the known keys, also if they come from a node whose clock is ahead.
+    const fetchedAtMs = Math.max(Date.now(), this.published.fetchedAtMs + 1);
     try {
       const metadata = await this.fetchJson(`${url.replace(/\/$/, '')}/.well-known/openid-configuration`);
       if (metadata.issuer !== url)
@@ -112,8 +119,7 @@ export class IssuerKeys {
       const published = await this.fetchJson(metadata.jwks_uri);
       this.keys = createLocalJWKSet(published);
       const texts: string[] = published.keys.map((key: unknown) => JSON.stringify(key)).sort();
-      for (const text of texts) this.seen.add(text);
-      this.text = `[${texts.join(',')}]`;
+      this.published = { keys: `[${texts.join(',')}]`, fetchedAtMs };
       this.metadata = metadata;
       if (this.problem !== null) this.logger.info(`fetched the keys of the issuer ${url}`);
       this.problem = null;
@@ -122,7 +128,7 @@ export class IssuerKeys {
       if (problem !== this.problem) this.logger.warn(problem);
       this.problem = problem;
     }
-    this.fetchedAtMs = performance.now();
+    this.triedAtMs = performance.now();
   }
 
   private async fetchJson(url: string): Promise<ReturnType<typeof JSON.parse>> {

@@ -3,7 +3,7 @@ import type { JWTPayload } from 'jose';
 import type { Admission, PartLogger } from '@latchkey/node-service';
 import { decodeText, messageOf } from '@latchkey/text';
 import { admit, verifiedClaims } from './admit.js';
-import { IssuerKeys, type StoredKeys } from './issuer-keys.js';
+import { IssuerKeys, type KeyStore } from './issuer-keys.js';
 import { parseTrustRules, type TrustRule } from './trust-rules.js';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -13,6 +13,8 @@ const MAX_FILE_BYTES = 1024 * 1024;
 export class Trust {
   rules: readonly TrustRule[] = [];
   issuers: ReadonlyMap<string, IssuerKeys> = new Map();
+  /** Null until the node has started, and so on a standby. */
+  store: KeyStore | null = null;
   /** Includes former issuers, so that a file that was read while half written costs no keys. */
   private readonly known = new Map<string, IssuerKeys>();
   private text: string | null = null;
@@ -49,24 +51,19 @@ export class Trust {
   }
 
   /** @throws WireError UNAUTHENTICATED; UNAVAILABLE if the issuer's keys are needed and cannot be fetched */
-  async admit(jwt: string, stored?: StoredKeys): Promise<Admission> {
-    return this.admitVerified(await verifiedClaims(jwt, this.issuers, stored));
+  async admit(jwt: string, extended?: string): Promise<Admission> {
+    return this.admitVerified(await verifiedClaims(jwt, this.issuers, extended));
   }
 
   /** @throws WireError UNAUTHENTICATED */
   admitVerified(claims: JWTPayload): Admission {
-    const { rules } = this;
-    const { id: issuer = '', text = '', isCurrent = false } = this.issuers.get(claims.iss ?? '') ?? {};
-    // Keys from before an outage must not replace newer ones that another node has stored.
-    const issuerKeys = isCurrent ? text : '';
-    const hasRule = (identity: string): boolean => rules.some(({ name }) => identity.startsWith(`${name}:`));
-    return { terms: admit(claims, rules), issuer, issuerKeys, hasRule };
+    return { ...admit(claims, this.rules), issuer: this.issuers.get(claims.iss ?? '')?.id ?? '' };
   }
 
   /** Polls, because `fs.watch` misses the swap of a parent symlink, which is how Kubernetes updates a mounted file. */
   private follow(): void {
     if (this.isClosed) return;
-    for (const keys of this.issuers.values()) keys.refreshIfDue();
+    for (const keys of this.issuers.values()) keys.poll();
     const poll = async (): Promise<void> => {
       const { problem, rules } = this;
       await this.read();
@@ -97,7 +94,7 @@ export class Trust {
   private use(rules: readonly TrustRule[]): void {
     const issuers = new Map<string, IssuerKeys>();
     for (const { issuer } of rules) {
-      const keys = this.known.get(issuer.url) ?? new IssuerKeys(issuer, this.logger);
+      const keys = this.known.get(issuer.url) ?? new IssuerKeys(issuer, this.logger, () => this.store);
       keys.issuer = issuer;
       for (const map of [this.known, issuers]) map.set(issuer.url, keys);
     }
