@@ -29,6 +29,8 @@ export type AcquireRequest = LockKindFields & {
   readonly waitMs?: number;
   /** The queue entry outlasts a time-out or cancellation, until it is released or its lease ends. */
   readonly stayQueued?: boolean;
+  /** The queue entry outlasts the end of the token, because the client gets another and repeats the request. */
+  readonly signsInAgain?: boolean;
   /** Locks: any JSON, shown to whoever inspects the lock. */
   readonly owner?: unknown;
   /** Locks: a W3C trace context, stored with the queue entry. It also asks for `waitedFor`. */

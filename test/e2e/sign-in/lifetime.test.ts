@@ -1,6 +1,6 @@
 // A signed-in client never notices its token's lifetime.
 import { Test } from '@nestjs/testing';
-import { connect, Latchkey, UnauthenticatedError } from '@latchkey/sdk';
+import { connect, Latchkey, PermissionDeniedError, UnauthenticatedError } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { TokenInfo } from '@latchkey/contracts';
 import { LatchkeyModule } from '../../../apps/sdk/src/nest/index.js';
@@ -16,15 +16,21 @@ let endpoints: string[];
 let admin: Latchkey;
 beforeAll(async () => {
   issuer = await TestIssuer.start();
-  const rules = [issuer.rule({ ttl: '1500ms' }), issuer.rule({ name: 'ci', claims: { team: 'ci' } })];
+  const rules = [
+    issuer.rule({ ttl: '1500ms' }),
+    issuer.rule({ name: 'ci', claims: { team: 'ci' } }),
+    issuer.rule({ name: 'narrow', claims: { team: 'narrow' }, roles: ['narrow'], ttl: '1500ms' }),
+  ];
   cluster = await SecuredCluster.start({
     storage: 'embedded',
     settings: { LATCHKEY_TRUST_FILE: writeTrustFile(rules) },
   });
   endpoints = cluster.nodes.ids.map((id) => cluster.nodes.url(id));
   vi.stubEnv('LATCHKEY_TOKEN', cluster.adminToken);
-  await callCli(endpoints, ['role', 'create', 'shop']);
-  await callCli(endpoints, ['role', 'grant', 'shop', 'all', 'shop.']);
+  for (const [role, prefix] of Object.entries({ shop: 'shop.', narrow: 'shop.moved' })) {
+    await callCli(endpoints, ['role', 'create', role]);
+    await callCli(endpoints, ['role', 'grant', role, 'all', prefix]);
+  }
   admin = await connect({ endpoints, token: cluster.adminToken, ...PATIENT_CLIENT });
 });
 afterAll(async () => {
@@ -38,13 +44,21 @@ async function loginsOf(identity: string): Promise<TokenInfo[]> {
   return tokens.filter((token: TokenInfo) => token.identity === identity);
 }
 
-/** A client that holds a lock, waits for another, watches a key and follows a setting. */
+const queuedFor = (name: string, count: number): Promise<void> =>
+  expect.poll(async () => (await admin.lock(name).inspect()).queue.length).toBe(count);
+
+/** A client that holds a lock, is first in the queue of another, watches a key and follows a setting. */
 async function startService(name: string, idToken: () => Promise<string>) {
   const client = await connect({ endpoints, idToken, ...PATIENT_CLIENT });
   onTestFinished(() => client.close());
   const blocker = await admin.lock(`shop.${name}/awaited`).acquire();
   const held = await client.lock(`shop.${name}/held`).acquire();
   const awaited = client.lock(`shop.${name}/awaited`).acquire();
+  await queuedFor(`shop.${name}/awaited`, 1);
+  const rival = await connect({ endpoints, token: cluster.adminToken, ...PATIENT_CLIENT });
+  onTestFinished(() => rival.close());
+  const behind = rival.lock(`shop.${name}/awaited`).run(() => 'the waiter behind it');
+  await queuedFor(`shop.${name}/awaited`, 2);
   await admin.config(`shop.${name}`).set('step', 0);
   const live = await client.config(`shop.${name}`).live('');
   const seen: unknown[] = [];
@@ -66,7 +80,9 @@ async function startService(name: string, idToken: () => Promise<string>) {
     },
     async expectGranted(): Promise<void> {
       await blocker.release();
+      expect(await Promise.race([awaited.then(() => 'the service'), behind])).toBe('the service');
       await (await awaited).release();
+      await behind;
       await held.release();
     },
   };
@@ -123,6 +139,48 @@ it('signs in again after a revocation, and fails its calls once no rule admits i
   team = 'other';
   await revoke();
   await expect(service.client.kv.get('shop.key')).rejects.toThrow(/does not accept the claim team/);
+});
+
+/** A wait of the client for a lock that the administrator holds. */
+async function startWait(client: Latchkey, name: string): Promise<{ outcome: Promise<unknown> }> {
+  await admin.lock(name).acquire();
+  const outcome = client
+    .lock(name)
+    .acquire()
+    .catch((error: unknown) => error);
+  await queuedFor(name, 1);
+  return { outcome };
+}
+
+it('keeps what the new rule allows when a JWT comes to match another rule, and names what it lacks', async () => {
+  let team = 'shop';
+  const service = await startService('moved', () => issuer.sign({ sub: 'moved', team }));
+  const { outcome } = await startWait(service.client, 'shop.forbidden');
+  const watch = service.client.kv.watch('shop.forbidden');
+  await watch.opened;
+  const watched = watch[Symbol.asyncIterator]()
+    .next()
+    .catch((error: unknown) => error);
+  team = 'narrow';
+  for (const error of [await outcome, await watched]) {
+    expect(String(error)).toMatch(/lacks the \w+ permission on \w+ "shop.forbidden"/);
+    expect(error).toBeInstanceOf(PermissionDeniedError);
+  }
+  await queuedFor('shop.forbidden', 0);
+  await expect(service.client.kv.get('shop.forbidden')).rejects.toThrow(PermissionDeniedError);
+  await service.expectFollowing();
+  await service.expectGranted();
+});
+
+it('names the cause if a wait is refused when it is repeated with a new token', async () => {
+  vi.spyOn(process, 'emitWarning').mockReturnValue();
+  let team = 'ci';
+  const client = await connect({ endpoints, idToken: () => issuer.sign({ sub: 'lost', team }), ...PATIENT_CLIENT });
+  onTestFinished(() => client.close());
+  const { outcome } = await startWait(client, 'shop.lost');
+  team = 'narrow';
+  for (const token of await loginsOf('ci:lost')) await cluster.revoke(token);
+  expect(String(await outcome)).toMatch(/^PermissionDeniedError: identity "narrow:lost"/);
 });
 
 it('signs a Nest application in, and fails its start if no rule admits it', async () => {

@@ -1,9 +1,15 @@
-import type { ErrorBody } from '@latchkey/contracts';
+import type { ErrorBody, RequestFrame } from '@latchkey/contracts';
 import type { Clock } from '../ports/clock.js';
 import type { Connection, ConnectionEnd, ConnectionListener, Connector } from '../ports/connector.js';
 import type { SignIn } from './sign-in.js';
 
 const isUnauthenticated = (error: ErrorBody | null): boolean => error?.code === 'UNAUTHENTICATED';
+
+const keepingPlaces = ([acknowledged, session, requests]: RequestFrame): RequestFrame => [
+  acknowledged,
+  session,
+  requests.map((each) => (each[1].op === 'acquire' ? [each[0], { ...each[1], signsInAgain: true }] : each)),
+];
 
 /**
  * Hides the token's lifetime from the rest of the client. A missing or expired token looks like a lost connection, after
@@ -36,6 +42,9 @@ export function signedInConnector(connector: Connector, signIn: SignIn, clock: P
         closed: (end) => listener.closed(isUnauthenticated(end.error) ? withoutToken() : end),
       };
       const connection = connector.open(endpoint, filtered, credentials);
+      const send = connection.send.bind(connection);
+      // Without a token, authentication is off, and the node may be one that does not know the field.
+      if (credentials?.token !== undefined) connection.send = (frame) => send(keepingPlaces(frame));
       return connection;
     },
   };

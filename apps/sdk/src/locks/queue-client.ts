@@ -268,6 +268,9 @@ export class QueueClient {
       if (wait.givenUp !== null) throw new UnsettledEntry(lease, wait.givenUp.reason);
       // The entry was removed while it waited, or an earlier attempt timed out and its response was lost.
       if (hasCode(error, 'LOCK_NOT_HELD') && error.retry === 'safe') return 'askAgain';
+      // A repeat of the request was refused, and an earlier copy may have left an entry.
+      if (hasCode(error, 'OUTCOME_UNKNOWN') && hasCode(error.cause, 'UNAUTHENTICATED', 'PERMISSION_DENIED'))
+        throw new UnsettledEntry(lease, error.cause);
       // A grant that the client has not heard of is released, so that the call has no effect for the caller.
       const reason = hasCode(error, 'OUTCOME_UNKNOWN')
         ? new UnavailableError(

@@ -1,7 +1,7 @@
 import type { ErrorBody } from '@latchkey/contracts';
 import type { PendingRequest } from './pending-request.js';
 import { isWrite } from './pending-request.js';
-import { OutcomeUnknownError, throttleDelayMs } from '../errors/latchkey-error.js';
+import { errorFromBody, OutcomeUnknownError, throttleDelayMs } from '../errors/latchkey-error.js';
 
 /** How often INTERNAL is retried. It is either a passing fault of the node, or a bug that every retry hits. */
 export const MAX_INTERNAL_ERROR_RETRIES = 3;
@@ -18,8 +18,11 @@ export type AnswerDecision =
   | 'sessionLost'
   | 'fail';
 
-export const unknownAfterRefusal = ({ request }: PendingRequest, { message, details }: ErrorBody): Error =>
-  new OutcomeUnknownError(`${request.op}: ${message}; an earlier attempt may have taken effect`, { details });
+export const unknownAfterRefusal = ({ request }: PendingRequest, body: ErrorBody): Error =>
+  new OutcomeUnknownError(`${request.op}: ${body.message}; an earlier attempt may have taken effect`, {
+    details: body.details,
+    cause: errorFromBody(body),
+  });
 
 /** Decides what to do after a node's refusal. This is the whole retry policy, by error class (FAILURE-MODES 38). */
 export function decideOnRefusal(pending: PendingRequest, body: ErrorBody): AnswerDecision {

@@ -108,7 +108,9 @@ export function isThrottled(pending: PendingRequest): boolean {
 
 /** The error for a refused request. A refusal says nothing about an earlier attempt whose response was lost. */
 export function refusalError(pending: PendingRequest, error: LatchkeyError): Error {
-  return isWrite(pending) && pending.maybeDone ? abandonmentError(pending, `it was refused (${error.message})`) : error;
+  if (!isWrite(pending) || !pending.maybeDone) return error;
+  const message = `it was refused (${error.message}) after it was sent; it may or may not have taken effect`;
+  return new OutcomeUnknownError(`${pending.request.op}: ${message}`, { cause: error });
 }
 
 export function byId(a: PendingRequest, b: PendingRequest): number {

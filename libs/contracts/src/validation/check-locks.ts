@@ -40,6 +40,7 @@ const ACQUIRE_FIELDS = new Set(
     lease: true,
     waitMs: true,
     stayQueued: true,
+    signsInAgain: true,
     owner: true,
     traceparent: true,
     value: true,
@@ -73,6 +74,7 @@ export function checkAcquire(fields: Fields, limits: RequestLimits): void {
   if (hasLockKind(fields)) checkLockKind(fields);
   if (fields['waitMs'] !== undefined) checkInteger(fields['waitMs'], 'waitMs', WAITS);
   if (fields['stayQueued'] !== undefined) checkBoolean(fields['stayQueued'], 'stayQueued');
+  if (fields['signsInAgain'] !== undefined) checkBoolean(fields['signsInAgain'], 'signsInAgain');
   if (fields['owner'] !== undefined) {
     if (fields['space'] !== 'locks') refuse('owner', 'is for locks; an election has a value');
     checkOwner(fields['owner'], 'owner');

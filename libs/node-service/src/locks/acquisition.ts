@@ -191,7 +191,8 @@ export class Acquisition implements Waiter {
     }
     if (entry.holding) return this.grant(entry.record);
     const denial = this.reply.denial();
-    if (denial !== null) void this.leave(denial);
+    if (denial?.code === 'UNAUTHENTICATED' && this.request.signsInAgain === true) this.fail(denial);
+    else if (denial !== null) void this.leave(denial);
   }
 
   /**
