@@ -31,7 +31,7 @@ import { addOnceCommand } from './commands/locks/once.js';
 import { addUnlockCommand } from './commands/locks/unlock.js';
 import { addUpCommand } from './commands/setup/up.js';
 import { addWaitSafeToStopCommand } from './commands/cluster/wait-safe-to-stop.js';
-import { assertUtf8Arguments } from './argument-encoding.js';
+import { assertCleanOperands, assertUtf8Arguments } from './argument-encoding.js';
 import { messageOf } from './cli-error.js';
 import { EXIT_CODE, EXIT_CODE_HELP } from './exit-code.js';
 import { processOutput, type Output } from './output/output.js';
@@ -71,6 +71,7 @@ export async function runProgram(argv: readonly string[], output: Output = proce
   try {
     assertUtf8Arguments(argv);
     const program = createProgram(output, json);
+    if (argv[2] !== '--encoded') program.hook('preAction', (_program, command) => assertCleanOperands(command));
     await program.parseAsync(separateChildArguments(program, decodedArguments(argv.slice(2))), { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) {

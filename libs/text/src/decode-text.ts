@@ -10,6 +10,9 @@ export class NotText extends Error {
   }
 }
 
+/** What `>>` leaves when it adds a line of ASCII to a file in UTF-16: its line end reads as one character. */
+const APPENDED_LINE = /\u0a0d|[^\u0a00-\u0a7f][\u0a20-\u0a7e]$/;
+
 /**
  * The text of a file or a request body. A byte order mark names the encoding and is dropped; nothing else is guessed.
  * @param encoding of bytes without a mark
@@ -21,7 +24,7 @@ export function decodeText(bytes: Uint8Array, encoding: string = 'utf-8'): strin
   try {
     const text = decoder.decode(bytes);
     // UTF-16 without a mark can be valid UTF-8, with a NUL in every other place.
-    if (!text.includes('\0')) return text;
+    if (!text.includes('\0') && !(decoder.encoding === 'utf-16le' && APPENDED_LINE.test(text))) return text;
   } catch {
     // The decoder does not say where the fault is.
   }

@@ -56,6 +56,15 @@ describe('CLI output', () => {
     expect(await shell(`${LATCHKEY} kv put latin "$(printf 'caf\\351')"`)).toContain('argument 4 is not valid UTF-8');
   });
 
+  it("refuses what a file from Windows leaves in an argument, unless it is encoded or the program's", async () => {
+    const [cr, mark] = [`"$(printf 'pw\\r')"`, `"$(printf '\\357\\273\\277pw')"`];
+    expect(await shell(`${LATCHKEY} config set windows/password --secret ${cr}`)).toContain('<value> begins with');
+    expect(await shell(`${LATCHKEY} kv put ${mark} 1`)).toContain('<key> begins with a byte order mark');
+    expect(await shell(`${LATCHKEY} lock windows -- printf %s ${cr}`)).toBe('pw\r');
+    await shell(`${LATCHKEY} --encoded kv put windows pw%0D`);
+    expect((await client.kv.get('windows'))?.text()).toBe('pw\r');
+  });
+
   it.each(['kv get missing', 'config delete app/missing'])('gives %s an error code', async (words) => {
     expect(JSON.parse((await latchkey(`--json ${words}`)).stderr)).toMatchObject({ error: { code: 'KEY_NOT_FOUND' } });
   });

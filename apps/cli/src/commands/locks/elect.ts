@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { WireHolder } from '@latchkey/contracts';
+import { MAX_LEASE_TTL_MS, type WireHolder } from '@latchkey/contracts';
 import { LockHeldError, type Leadership } from '@latchkey/sdk';
 import { instanceText } from '@latchkey/text';
 import { listenForInterrupt } from '../../processes/interrupt.js';
@@ -27,7 +27,7 @@ export function addElectCommand(program: Command, output: Output): void {
   elect.action(async (name: string, text: string, flags: ElectFlags, command: Command) => {
     const options = globalOptions(command);
     const value = parseValue(text, flags.string, output.note);
-    const sessionTtlMs = parseDurationMs(flags.ttl);
+    const sessionTtlMs = parseDurationMs(flags.ttl, MAX_LEASE_TTL_MS);
     const wait = flags.waitTimeout === undefined ? {} : { waitMs: parseDurationMs(flags.waitTimeout) };
     const interrupt = listenForInterrupt();
     try {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { ResultOf } from '@latchkey/contracts';
+import { MAX_LEASE_TTL_MS, type ResultOf } from '@latchkey/contracts';
 import { formatDuration } from '@latchkey/text';
 import { requestJson } from '../../client/http-client.js';
 import { listenForInterrupt } from '../../processes/interrupt.js';
@@ -41,7 +41,7 @@ function addGrant(lease: Command, output: Output): void {
     .argument('<ttl>', 'for example 30s')
     .action(async (ttl: string, _flags: unknown, command: Command) => {
       const options = globalOptions(command);
-      const body = { ttlMs: parseDurationMs(ttl) };
+      const body = { ttlMs: parseDurationMs(ttl, MAX_LEASE_TTL_MS) };
       const granted = leaseAnswer(await requestJson(options, { method: 'POST', path: '/v1/leases', body }));
       if (options.json) output.json(granted);
       else output.line(granted.id);

@@ -1,5 +1,6 @@
 // What `lock` and `once` share: their flags, and the running of a command under a lock.
 import type { Command } from 'commander';
+import { MAX_LEASE_TTL_MS } from '@latchkey/contracts';
 import type { Latchkey, Lock } from '@latchkey/sdk';
 import { listenForInterrupt } from '../../processes/interrupt.js';
 import { withClient } from '../../client/with-client.js';
@@ -50,7 +51,7 @@ export async function runLockedCommand(
 ): Promise<void> {
   const flags = command.opts<RunnerFlags>();
   const options = globalOptions(command);
-  const sessionTtlMs = parseDurationMs(flags.ttl);
+  const sessionTtlMs = parseDurationMs(flags.ttl, MAX_LEASE_TTL_MS);
   const wait = flags.waitTimeout === undefined ? {} : { waitMs: parseDurationMs(flags.waitTimeout) };
   const killAfterMs =
     flags.killAfter === undefined ? defaultKillAfterMs(sessionTtlMs) : parseDurationMs(flags.killAfter);

@@ -35,6 +35,8 @@ describe('bad input', () => {
     ['PUT', `/v1/kv/${'k'.repeat(513)}`, { value: 'x' }, 'key'],
     ['GET', `/v1/kv/${'k'.repeat(513)}`, undefined, 'key'],
     ['GET', '/v1/kv/%ff', undefined, 'path'],
+    ['GET', '/v1/kv?prefix=caf%E9', undefined, 'query'],
+    ['DELETE', '/v1/config/app/a?author=Ren%E9', undefined, 'query'],
     ['GET', '/v1/kv/a?revision=-1', undefined, 'revision'],
     ['GET', '/v1/kv/a?consistency=maybe', undefined, 'consistency'],
     ['GET', '/v1/kv?limit=ten', undefined, 'limit'],

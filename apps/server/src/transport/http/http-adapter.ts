@@ -78,7 +78,15 @@ function protectEscapes({ url = '/' }: IncomingMessage): string {
   return /[%#]/.test(url) ? url.replace(/#.*/, '').replace(/^[^?]*/, (path) => path.replaceAll('%', '%25')) : url;
 }
 
-function decodeParameters({ params, is404 }: FastifyRequest, _reply: unknown, done: (error?: Error) => void): void {
+function decodeParameters(
+  { params, url, is404 }: FastifyRequest,
+  _reply: unknown,
+  done: (error?: Error) => void,
+): void {
+  // The parser of the query replaces invalid bytes.
+  const escapes = url.includes('%') ? /\?.*/.exec(url)?.[0].match(/(?:%[\da-f]{2})+/gi) : null;
+  if (escapes?.some((run) => decodeEscapes(run) === null))
+    return done(wireError('INVALID_ARGUMENT', 'query: must be percent-encoded UTF-8', { field: 'query' }));
   // The router fills it with texts.
   const texts = params as Record<string, string>;
   for (const [name, text] of is404 ? [] : Object.entries(texts)) {
