@@ -92,6 +92,10 @@ export class Accounts {
     await deposit(sql);
   }
 
+  @Locked('account', { maxHoldMs: 1_000 }) async capped(work: () => Promise<unknown>): Promise<unknown> {
+    return work();
+  }
+
   @Locked('account', { reentrant: true }) async reentrant(work: () => Promise<unknown>): Promise<unknown> {
     return work();
   }

@@ -85,6 +85,18 @@ export const FIXES_2_0_FENCES = [
     },
   },
   {
+    id: 'locked-writes-after-rollback',
+    breaks: "a method that outlasts maxHoldMs writes outside its caller's transaction",
+    file: 'apps/sdk/src/nest/locks/transactions.ts',
+    find: 'this.refusal = { error };',
+    replace: ';',
+    tests: ['test/e2e/fencing/locked-overrun.test.ts', '--testNamePattern=with pg a method writes nothing'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'keeps its lock until the commit',
+    },
+  },
+  {
     id: 'holder-gets-no-connection',
     breaks: 'a holder waits for the connections of its own waiters',
     file: 'apps/sdk/src/nest/locks/crowded-pools.ts',

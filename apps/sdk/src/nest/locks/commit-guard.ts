@@ -5,6 +5,19 @@ import type { SqlRunner } from '../../fencing/sql-runner.js';
 /** The first word of a statement, after any comments. */
 const COMMAND = /^(?:\s|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*(\w+)/;
 
+/** Sends only a rollback. */
+export function refuseStatement<Args extends readonly unknown[]>(
+  send: (...args: Args | [string]) => unknown,
+  args: Args,
+  error: unknown,
+): unknown {
+  const command = COMMAND.exec(String(Object(args[0]).text ?? args[0]))?.[1]?.toUpperCase();
+  if (command === 'ROLLBACK' || command === 'ABORT') return send(...args);
+  if (command !== 'COMMIT' && command !== 'END') return refuse(args, error);
+  // A commit ends its transaction even if it fails, so the caller may release the client without a rollback.
+  return Promise.allSettled([send('ROLLBACK')]).then(() => refuse(args, error));
+}
+
 /**
  * Makes the client refuse every statement but a rollback while `assertHeld` throws.
  * @returns the function that ends this
@@ -17,11 +30,7 @@ export function guardCommit(client: SqlRunner, assertHeld: () => void): () => vo
     try {
       if (isGuarding) assertHeld();
     } catch (error) {
-      const command = COMMAND.exec(String(Object(args[0]).text ?? args[0]))?.[1]?.toUpperCase();
-      if (command === 'ROLLBACK' || command === 'ABORT') return send(...args);
-      if (command !== 'COMMIT' && command !== 'END') return refuse(args, error);
-      // A commit ends its transaction even if it fails, so the caller may release the client without a rollback.
-      return Promise.allSettled([send('ROLLBACK')]).then(() => refuse(args, error));
+      return refuseStatement(send, args, error);
     }
     return send(...args);
   };

@@ -27,7 +27,7 @@ export class Enclosure {
   readonly ended: Promise<void> = new Promise<void>((resolve) => (this.#onEnded = resolve));
   isOpen = true;
   readonly #limits: NodeJS.Timeout[] = [];
-  #overdue: Error | undefined;
+  #failure: unknown;
 
   /** @param onLoss called when a lock ends before the enclosure does */
   constructor(
@@ -54,16 +54,18 @@ export class Enclosure {
 
   /** Treats it like the loss of a lock if it is still open after that time. */
   limit(ms: number, error: () => Error): void {
-    const expire = (): void => {
-      this.#overdue ??= error();
-      this.onLoss();
-    };
-    if (this.isOpen && ms <= MAX_TIMER_MS) this.#limits.push(setTimeout(expire, ms).unref());
+    if (this.isOpen && ms <= MAX_TIMER_MS) this.#limits.push(setTimeout(() => this.fail(error()), ms).unref());
+  }
+
+  /** Treats it like the loss of a lock. */
+  fail(error: unknown): void {
+    this.#failure ??= error;
+    this.onLoss();
   }
 
   /** @throws if one of its locks was lost */
   assertHeld(): void {
-    if (this.#overdue !== undefined) throw this.#overdue;
+    if (this.#failure !== undefined) throw this.#failure;
     for (const { lock } of this.kept) if (lock.remainingMs === 0) lock.assertHeld();
   }
 

@@ -2,9 +2,11 @@
 // That also shows it the transactions of every library that runs on `pg`.
 import { AsyncResource } from 'node:async_hooks';
 import Module from 'node:module';
+import { detached } from '../../locks/call-chain.js';
+import { refuseStatement } from './commit-guard.js';
 import { Crowd, type PgPool, type PoolGauge, type Served } from './crowded-pools.js';
 import { noteBegin, noteBusy } from './pg-transactions.js';
-import { isInLockedCall, notePgStatement } from './transactions.js';
+import { isInLockedCall, notePgStatement, refusalOfCall } from './transactions.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
 
 type Query = (this: SqlRunner, ...args: unknown[]) => unknown;
@@ -30,7 +32,7 @@ const OTHER_POOLS: readonly (readonly [main: RegExp, gaugeOf: (pool: object) => 
   ],
 ];
 
-const hooked = new WeakSet<object>();
+const hooked = new WeakMap<object, readonly string[]>();
 const crowds = new WeakMap<object, Crowd>();
 
 /**
@@ -44,6 +46,7 @@ export function hookPg(sources: readonly object[]): void {
     Object.keys(cache).flatMap((path) => (main.test(path) ? [cache[path]?.exports] : []));
   for (const pg of [...loaded(PG_MAIN), ...sources.map((source) => Object(source).driver?.postgres)]) {
     wrap(Object(pg).Client, 'query', noting);
+    wrap(Object(pg).Client, 'connect', detaching);
     wrap(Object(pg).Pool, 'connect', favouringHolders);
   }
   for (const [main, gaugeOf] of OTHER_POOLS)
@@ -53,24 +56,35 @@ export function hookPg(sources: readonly object[]): void {
 function wrap<Method>(type: unknown, name: string, wrapper: (method: Method) => Method): void {
   const { prototype } = Object(type);
   // A test may have replaced the module.
-  if (typeof prototype?.[name] !== 'function' || hooked.has(prototype)) return;
-  hooked.add(prototype);
+  if (typeof prototype?.[name] !== 'function' || hooked.get(prototype)?.includes(name) === true) return;
+  hooked.set(prototype, [...(hooked.get(prototype) ?? []), name]);
   prototype[name] = wrapper(prototype[name]);
 }
 
 const noting = (query: Query): Query =>
   function (...args) {
+    const refusal = refusalOfCall();
+    if (refusal !== undefined) return refuseStatement(query.bind(this), args, refusal.error);
     const text: unknown = typeof args[0] === 'string' ? args[0] : Object(args[0]).text;
     const statement = typeof text === 'string' ? text : '';
     if (BEGIN.test(statement)) noteBegin(this);
-    noteBusy(this);
     notePgStatement(this, statement);
+    noteBusy(this, typeof Object(args[0]).submit === 'function');
+    // `pg` calls back in the context of the connection, where the call's further statements would not count as its own.
+    const last = args.at(-1);
+    if (typeof last === 'function' && isInLockedCall()) args[args.length - 1] = inThisContext(Object(last));
     return query.apply(this, args);
   };
 
+/** The events of a connection have the context in which it was opened, also after it has gone to other callers. */
+const detaching = (connect: Query): Query =>
+  function (...args) {
+    return detached(() => connect.apply(this, args));
+  };
+
 /** Every `pool.query` comes here, and `AsyncResource.bind` takes several times as long. */
-function inThisContext(callback: Served): Served {
-  const context = new AsyncResource('LatchkeyPoolRequest');
+function inThisContext<Args extends unknown[]>(callback: (...args: Args) => void): (...args: Args) => void {
+  const context = new AsyncResource('LatchkeyPgRequest');
   return (...args) => context.runInAsyncScope(callback, undefined, ...args);
 }
 

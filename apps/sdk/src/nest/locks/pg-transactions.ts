@@ -11,6 +11,9 @@ export type PgTransaction = {
   hasEnded: boolean;
   /** When it last had an answer. Infinity while a statement runs. */
   idleSinceMs: number;
+  /** Whether its last statement is a cursor or a stream, which runs only as fast as it is read. */
+  isStreaming: boolean;
+  readonly startedAtMs: number;
 };
 
 const current = new WeakMap<SqlRunner, PgTransaction>();
@@ -26,7 +29,14 @@ export function transactionOf(client: SqlRunner): PgTransaction | undefined {
   const { connection } = Object(client);
   if (known !== undefined || !(connection instanceof EventEmitter)) return known;
   const isOpen = ['T', 'E'].includes(Object(client).getTransactionStatus?.());
-  const transaction = { client, isOpen, hasEnded: false, idleSinceMs: Infinity };
+  const transaction = {
+    client,
+    isOpen,
+    hasEnded: false,
+    idleSinceMs: Infinity,
+    isStreaming: false,
+    startedAtMs: performance.now(),
+  };
   const end = (): void => {
     Object.assign(transaction, { isOpen: false, hasEnded: true });
     current.delete(client);
@@ -34,7 +44,9 @@ export function transactionOf(client: SqlRunner): PgTransaction | undefined {
     connection.off('readyForQuery', onReady).off('end', end);
   };
   const onReady = ({ status }: { readonly status: string }): void =>
-    status === 'I' ? end() : void Object.assign(transaction, { isOpen: true, idleSinceMs: performance.now() });
+    status === 'I'
+      ? end()
+      : void Object.assign(transaction, { isOpen: true, idleSinceMs: performance.now(), isStreaming: false });
   // Ahead of the client's own listener, which calls back the code that sends the next statement.
   connection.prependListener('readyForQuery', onReady).on('end', end);
   current.set(client, transaction);
@@ -48,9 +60,11 @@ export function noteBegin(client: SqlRunner): void {
   begun.enterWith(transaction);
 }
 
-export function noteBusy(client: SqlRunner): void {
+export function noteBusy(client: SqlRunner, isStream: boolean): void {
   const transaction = current.get(client);
-  if (transaction !== undefined) transaction.idleSinceMs = Infinity;
+  if (transaction === undefined) return;
+  transaction.idleSinceMs = Infinity;
+  transaction.isStreaming ||= isStream;
 }
 
 /** The client whose open transaction was begun in this async context. That does not prove that the caller writes through it. */

@@ -8,7 +8,7 @@ import { chainStore, enclosingFrames } from '../../locks/call-chain.js';
 import { hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
 import { Enclosure } from './enclosure.js';
-import { inheritedClient, transactionOf, type PgTransaction } from './pg-transactions.js';
+import { begunTransactions, inheritedClient, transactionOf, type PgTransaction } from './pg-transactions.js';
 import type { TransactionSource } from './transaction-source.js';
 
 type DataSource = { readonly subscribers: object[]; readonly manager?: unknown };
@@ -47,6 +47,9 @@ export class CallTransactions {
   /** Where the call has checked a fence. */
   readonly #fenced = new Set<QueryRunner | PgTransaction>();
   state: 'waiting' | 'running' | 'ended' = 'waiting';
+  #runningSinceMs = Infinity;
+  /** Why the method, which still runs, may send no more statements. */
+  refusal: { readonly error: unknown } | undefined;
 
   constructor(sources: readonly TransactionSource[], args: readonly unknown[]) {
     for (const source of sources) ignoringErrors(() => this.#addSource(source));
@@ -75,8 +78,12 @@ export class CallTransactions {
 
   /** Encloses the wait for the lock, the record of its fence, and the method. */
   async around<Result>(call: () => Promise<Result>): Promise<Result> {
+    const enclosing = (calls.getStore() ?? []).filter(({ state, refusal }) => state === 'running' || refusal);
     try {
-      return await calls.run([...(calls.getStore() ?? []).filter(({ state }) => state === 'running'), this], call);
+      return await calls.run([...enclosing, this], call);
+    } catch (error) {
+      if (this.state === 'running') this.#abandon(error);
+      throw error;
     } finally {
       this.state = 'ended';
     }
@@ -84,10 +91,26 @@ export class CallTransactions {
 
   async during<Result>(method: () => Promise<Result>): Promise<Result> {
     this.state = 'running';
+    this.#runningSinceMs = performance.now();
     try {
       return await method();
     } finally {
       this.state = 'ended';
+      this.refusal = undefined;
+    }
+  }
+
+  /** At `maxHoldMs` the call rejects while its method runs on. Once the caller has rolled back, a statement would commit by itself. */
+  #abandon(error: unknown): void {
+    // A transaction in a closure shows only in that nobody else has used it meanwhile.
+    const mayBeCallers = (each: PgTransaction): boolean =>
+      (this.#used.has(each) ? each.startedAtMs : each.idleSinceMs) <= this.#runningSinceMs;
+    if ([...begunTransactions].some(mayBeCallers)) this.refusal = { error };
+    for (const { client, isOpen, isStreaming } of this.#used) {
+      if (!isOpen) continue;
+      // A rollback would wait behind the stream.
+      if (isStreaming) Object(client).end(() => undefined);
+      else enclosureOfClient(client).fail(error);
     }
   }
 
@@ -180,6 +203,9 @@ function noteStatement(text: string, note: (call: CallTransactions, fences: bool
 
 export const notePgStatement = (client: SqlRunner, text: string): void =>
   noteStatement(text, (call, fences) => call.notePgClient(client, fences));
+
+export const refusalOfCall = (): CallTransactions['refusal'] =>
+  calls.getStore()?.find(({ refusal }) => refusal)?.refusal;
 
 /** Whether the caller holds a lock, for which others may be waiting. */
 export const isInLockedCall = (): boolean =>
