@@ -3,6 +3,7 @@ import { emptyState, type ReplicatedState } from '../apply/apply-context.js';
 import type { ByteSource } from '../codec/byte-source.js';
 import { checkRows } from '../rows/corrupt-state-rows.js';
 import type { KeyedCommand } from '../sessions/idempotency-keys.js';
+import { isRecord } from '../mvcc/key-history.js';
 import type { KeySpace } from '../mvcc/key-space.js';
 import { KeySpaceRestore } from './key-space-restore.js';
 import { MAX_IDEMPOTENCY_KEY_LENGTH } from '../limits.js';
@@ -48,7 +49,7 @@ export class StateBuilder {
     const [section] = row.key;
     switch (section) {
       case SECTIONS.versions:
-        return this.#keys.add(decodeVersionRow(row));
+        return this.#addVersion(row);
       case SECTIONS.leases:
         return this.#addLease(row);
       case SECTIONS.endedLeases:
@@ -112,6 +113,12 @@ export class StateBuilder {
     const keySpace = yield* this.#keys.finish();
     yield* this.#attachKeys(keySpace);
     return { ...this.#state, keySpace, hash: new StateHash(this.meta.hash) };
+  }
+
+  #addVersion(row: StateRow): void {
+    const positioned = decodeVersionRow(row);
+    if (isRecord(positioned.version)) this.#state.configHistory.secretRevisions.add(positioned.version);
+    this.#keys.add(positioned);
   }
 
   #addLease(row: StateRow): void {

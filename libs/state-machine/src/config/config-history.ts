@@ -10,6 +10,7 @@ import { SECTIONS, type StateRow, type StateRowChange } from '../rows/state-rows
 import { CONFIG_PREFIX, namespacePrefixOf, type ChangeNote, type RevisionNote } from './command-types.js';
 import { namedKey, nameOfKey, rowValue } from './config-rows.js';
 import { isSecretValue } from './secret-marker.js';
+import { SecretRevisions } from './secret-revisions.js';
 import { decodeSettingVersion, settingVersionKey, settingVersionRow, type SettingVersion } from './setting-version.js';
 
 export const NO_NOTE: ChangeNote = { author: '', comment: '' };
@@ -31,6 +32,8 @@ export type ConfigHistoryReader = {
   readonly secretKeys: (namespacePrefix: string) => readonly Key[];
   /** The first `limit` secrets of all namespaces, in no order. */
   readonly allSecretKeys: (limit: number) => readonly Key[];
+  /** When each key at or below this one was last written as a secret, even if that version has been dropped. */
+  readonly secretRevisions: (key: string) => ReadonlyMap<Key, number>;
   readonly retentionOf: (key: string) => Retention;
   /** Changes up to this revision were made before the upgrade to cluster version 5, and may be missing. */
   readonly sinceRevision: number;
@@ -66,6 +69,7 @@ export class ConfigHistory {
   #gone: Pick<SettingVersion, 'key' | 'modRevision'>[] = [];
   #byteCount = 0;
   #frozen: Frozen | null = null;
+  readonly secretRevisions = new SecretRevisions();
   readonly reader: ConfigHistoryReader;
 
   constructor() {
@@ -83,6 +87,7 @@ export class ConfigHistory {
         for (const { keys } of this.#secrets.values()) for (const key of keys) if (all.push(key) >= limit) return all;
         return all;
       },
+      secretRevisions: (key) => this.secretRevisions.within(key),
       retentionOf: (key) => this.#frozen?.retentions.get(namespacePrefixOf(key)) ?? this.retentionOf(key),
       get sinceRevision() {
         return retentions.get(WHOLE_CLUSTER)?.sinceRevision ?? 0;
@@ -212,6 +217,7 @@ export class ConfigHistory {
 
   #add(version: SettingVersion): void {
     this.#byteCount += bytesOf(version);
+    this.secretRevisions.add(version);
     this.#replace(version.key, this.#versionsOf(version.key).concat(version));
   }
 

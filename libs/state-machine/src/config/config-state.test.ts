@@ -6,6 +6,7 @@ import { StateMachine } from '../state-machine.js';
 import { RowStore } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 import type { ConfigChangeCommand, ConfigSchemaCommand, SchemaVerdict } from './command-types.js';
+import { SECRET_MARKER } from './secret-marker.js';
 
 const prefix = 'config/app/';
 const change = (name: string, value: number | null, more: Partial<ConfigChangeCommand> = {}): ConfigChangeCommand => ({
@@ -38,6 +39,17 @@ const restore = (rows: RowStore, { state }: TestMachine) =>
   rows.save(state.takeChanges()).restoreInto(new StateMachine(), { index: state.lastApplied, term: 1 });
 
 describe('the history of settings', () => {
+  it('knows when a purged secret was written, also after a restart', () => {
+    const machine = new TestMachine();
+    const [name, value] = ['db/password', Uint8Array.from(SECRET_MARKER, (letter) => letter.charCodeAt(0))];
+    machine.do(change(name, null, { writes: [{ name, value, expectedModRevision: null }] }));
+    const expected = new Map([[prefix + name, machine.state.revision]]);
+    machine.do(change(name, null));
+    machine.do({ type: 'configPurge', prefix, name });
+    for (const { configHistory } of [machine.state, restore(new RowStore(), machine)])
+      expect(configHistory.secretRevisions(`${prefix}db`)).toEqual(expected);
+  });
+
   it('follows a naive model through deletions, purges, compactions and checkpoints', () => {
     const step = fc.tuple(
       fc.constantFrom('set', 'set', 'set', 'delete', 'purge', 'keep', 'compact', 'save'),

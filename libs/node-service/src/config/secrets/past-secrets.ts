@@ -1,7 +1,8 @@
 // The history holds revoked secrets, and the plain values of settings that have become secret since.
+import { keysAbove } from '@latchkey/config/jobs';
 import type { ConfigNote } from '@latchkey/contracts';
-import { atOnce, type Steps } from '@latchkey/scheduler';
-import { CONFIG_PREFIX, isSecretValue, SECRET_MARKER, type KeyRecord } from '@latchkey/state-machine';
+import type { Steps } from '@latchkey/scheduler';
+import { CONFIG_PREFIX, isSecretValue, key as toKey, SECRET_MARKER, type KeyRecord } from '@latchkey/state-machine';
 import { settingKey } from '../settings/config-command.js';
 import { firstOf } from '../settings/warning-text.js';
 import { differences, type Snapshot } from '../settings/snapshots.js';
@@ -16,13 +17,23 @@ export function concealed(parts: SecretParts, record: KeyRecord): KeyRecord {
   const { key, value, modRevision } = record;
   if (!key.startsWith(CONFIG_PREFIX) || value.length === 0 || isSecretValue(value)) return record;
   if (reader.get(key)?.modRevision === modRevision) return record;
-  const [secrets, path] = [new SecretKeys(parts, CONFIG_PREFIX), settingPath(key)];
-  const holder = secrets.holderOf(path);
-  const below = holder === undefined && mayHaveFields(value) ? atOnce(secrets.below(path)) : new Set<string>();
-  const fields = below.size === 0 ? [] : fieldsAt(path, parsedObject(value), below).map((field) => field.key);
-  if (!(holder === undefined ? fields : [holder]).some((each) => secrets.lastRevisionOf(each) > modRevision))
-    return record;
+  if (!hasBecomeSecret(parts, record)) return record;
   return { ...record, value: sealer.keyIds.length === 0 ? Buffer.from(SECRET_MARKER) : sealer.sealPast(record) };
+}
+
+/** Whether the key, a field of its value, or an object that holds it was written as a secret later, whatever came after that. */
+function hasBecomeSecret(parts: SecretParts, { key, value, modRevision }: KeyRecord): boolean {
+  const [secrets, path] = [new SecretKeys(parts, CONFIG_PREFIX), settingPath(key)];
+  const { secretRevisions } = parts.reader.configHistory;
+  const isLater = (whole: string): boolean => (secretRevisions(whole).get(toKey(whole)) ?? 0) > modRevision;
+  if (isLater(key)) return true;
+  const below = new Set(mayHaveFields(value) ? [...secretRevisions(key).keys()].filter(isLater).map(settingPath) : []);
+  if (below.size > 0 && fieldsAt(path, parsedObject(value), below).length > 0) return true;
+  // A secret that is gone may have had any field.
+  return keysAbove(path).some(
+    (above) =>
+      isLater(secrets.wholeKey(above)) && (secrets.lastRevisionOf(above) === 0 || secrets.holderOf(path) === above),
+  );
 }
 
 type Scope = { readonly namespace: string; readonly key?: string | undefined };
