@@ -18,3 +18,16 @@ it('undoes the flip of a switch in a later incident, but not the undo of a colle
   await expect(undo()).rejects.toThrow('took back an earlier one');
   expect((await fleet.finish(config.get('checkout')))?.value).toBe(true);
 });
+
+it('does not bring back a new key that a colleague has deleted, but one of several', async () => {
+  const fleet = await Fleet.start();
+  const { config } = fleet;
+  const deleteAndUndo = async (key: string) => {
+    await fleet.finish(config.delete(key, { author: 'bob' }));
+    return fleet.finish(config.undo({ author: 'ada' }));
+  };
+  await fleet.finish(config.set('extra', 1, { author: 'ada' }));
+  await expect(deleteAndUndo('extra')).rejects.toThrow('took back an earlier one');
+  await fleet.finish(config.import('a: 1\nb: 2', { format: 'yaml' }));
+  expect((await deleteAndUndo('a')).changes).toHaveLength(1);
+});

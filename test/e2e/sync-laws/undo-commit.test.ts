@@ -145,3 +145,10 @@ it('undoes all of a sync only once its roll-out has ended', async () => {
   await run('undo base --all --wait');
   await expect.poll(() => service.value).toEqual({ a: 1, b: 1 });
 });
+
+it.each(['max: 0', 'max: 100\nextra: 1'])('does not take back the commit that reverts %j', async (bad) => {
+  await using stage = newStage();
+  for (const text of ['max: 100', bad, 'max: 100']) await exitsWith(0, stage.sync({ 'base.yaml': text }));
+  for (const line of ['undo base', 'undo base --all'])
+    expect(await exitsWith(5, stage.command(line, ['base']))).toContain('took back an earlier one');
+});

@@ -1,7 +1,8 @@
 // Reverting an undo would bring the bad value back. So an undo of all continues the undos before it, and any other is refused.
 import type { RecordedChange } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { isSyncComment, type StateReader } from '@latchkey/state-machine';
+import { isSyncComment, namespacePrefixOf, type StateReader } from '@latchkey/state-machine';
+import { keysWithHistory } from '../../kv/pages.js';
 import { wireError } from '../../wire/wire-error.js';
 import { isSame } from '../settings/json-values.js';
 import { lastStep, type Step } from './past-change.js';
@@ -50,8 +51,8 @@ export function* meantChange(reader: StateReader, last: readonly Step[]): Steps<
 }
 
 /**
- * An undo under a comment of its own, a rollback and a repair by hand look alike: they restore recent values. Only a
- * caller who did that themselves, and gave no reason, is taken to know. @throws WireError
+ * An undo under a comment of its own, a rollback, a reverted commit and a repair by hand look alike: they restore recent
+ * values. Only a caller who did that themselves, and gave no reason, is taken to know. @throws WireError
  */
 export function* refuseSecondUndo(
   reader: StateReader,
@@ -60,10 +61,9 @@ export function* refuseSecondUndo(
   caller: string,
 ): Steps {
   if (!isUndoComment(comment)) {
-    if (isSyncComment(comment) || (author === caller && comment === '')) return;
-    // Deletions alone are no sign, because any key was once absent.
+    if (author === caller && comment === '') return;
     const written = steps.filter(({ version }) => version.value !== null);
-    if (written.length === 0) return;
+    if (written.length === 0 && !(yield* removesAddition(reader, steps))) return;
     for (const step of written) {
       if (!restoresEarlier(reader, step, MAX_TAKING_BACK_MS)) return;
       yield 8;
@@ -73,6 +73,28 @@ export function* refuseSecondUndo(
     'REVISION_MISMATCH',
     `the last change, revision ${revision}, took back an earlier one; nothing was undone. To bring back what it replaced, add --revision ${revision}`,
   );
+}
+
+/** Any key was once absent. So deletions take a change back only if they remove all that it added to other settings, and soon. */
+function* removesAddition(reader: StateReader, deletions: readonly Step[]): Steps<boolean> {
+  const revisions = new Set<number>();
+  for (const step of deletions) {
+    const added = stepBefore(reader, step);
+    if (added?.before !== null || step.version.updatedAtMs - added.version.updatedAtMs > MAX_TAKING_BACK_MS)
+      return false;
+    revisions.add(added.version.modRevision);
+    yield 8;
+  }
+  const deleted = new Set(deletions.map(({ version }) => version.key));
+  let hasOthers = false;
+  for (const prefix of new Set(Array.from(deleted, namespacePrefixOf)))
+    for (const key of keysWithHistory(reader, prefix)) {
+      yield 4;
+      if (deleted.has(key)) continue;
+      if (reader.configHistory.versions(key).some(({ modRevision }) => revisions.has(modRevision))) return false;
+      hasOthers = true;
+    }
+  return hasOthers && revisions.size === 1;
 }
 
 /** Whether the setting had the step's value before, at most `withinMs` earlier. */

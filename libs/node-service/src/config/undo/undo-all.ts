@@ -30,10 +30,11 @@ import { wireError, WireError } from '../../wire/wire-error.js';
 import { asUndoOf, changeCommandOf, settingKey } from '../settings/config-command.js';
 import { commit, untilUndisturbed, type ConfigParts } from '../commit/config-parts.js';
 import { commandOf } from '../planner/planned-change.js';
+import { authorOf } from '../planner/replaced-values.js';
 import { Review } from '../planner/review.js';
 import { withinNamespace } from '../settings/schema-findings.js';
 import { changesAt, differences, snapshotAt } from '../settings/snapshots.js';
-import { despiteUndos, isUndoComment, meantChange, undoComment } from './earlier-undos.js';
+import { despiteUndos, isUndoComment, meantChange, refuseSecondUndo, undoComment } from './earlier-undos.js';
 import { hiddenEdits } from './hidden-edits.js';
 import {
   hasChangedSince,
@@ -75,7 +76,8 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
   const run = (await scheduler.run(syncRuns(reader))).get(undone.revision) ?? [];
   await scheduler.run(refuseDuringRollout(reader, request, { run, revision: undone.revision }, call));
   const all: Part[] = [];
-  for (const [namespace, steps] of await scheduler.run(stepsByNamespace(reader, undone.revision, run, call)))
+  const byNamespace = await scheduler.run(stepsByNamespace(reader, undone.revision, run, call));
+  for (const [namespace, steps] of byNamespace)
     all.push(
       await partOf(
         parts,
@@ -87,6 +89,10 @@ export async function undoAll(parts: ConfigParts, request: Request, call: RunCal
         steps,
         call,
       ),
+    );
+  if (request.revision === undefined && !last.some(({ version }) => isUndoComment(version.comment)))
+    await scheduler.run(
+      refuseSecondUndo(reader, [...byNamespace.values()].flat(), undone, authorOf(parts, request, call)),
     );
   const command = {
     ...changeCommandOf({ comment: undoComment(undone.revision), ...request, changes: [] }),
