@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nodeId } from '@latchkey/raft';
 import { Latchkey } from '@latchkey/sdk';
@@ -70,6 +71,38 @@ describe('a live object', () => {
     expect([live.value, restarted.value]).toEqual([{ checkout: true }, { checkout: true }]);
     await site.finish(client.config('app').delete('switches/checkout'));
     expect([live.value, restarted.value]).toEqual([{}, {}]);
+  });
+
+  it.each([
+    ['one namespace', (client: Latchkey) => client.config('app')],
+    ['layers', (client: Latchkey) => client.layers(['base', 'app'])],
+  ])('of %s keeps each lost setting until that one is stored', async (name, configOf) => {
+    const site = new Site();
+    await site.restart();
+    const client = await site.connect();
+    const config = client.config('app');
+    for (const [key, value] of Object.entries({ on: false, max: 5, db: { a: 1, b: 2 } }))
+      await site.finish(config.set(key, value));
+    const options = { lastKnownGoodFile: join(folder, `lost in ${name}.json`) };
+    const live = await configOf(client).live('', options);
+    const errors: unknown[] = [];
+    live.on('error', (error) => errors.push(error));
+    await site.clock.advance(100);
+    await site.restart({ isEmpty: true });
+    await site.clock.advance(3_000);
+    await site.finish(client.config('base').set('on', true));
+    await site.finish(config.import('max: 6\ndb: {a: 3, b: 4}', { format: 'yaml' }));
+    const kept = { on: false, max: 6, db: { a: 3, b: 4 } };
+    expect([live.value, String(errors.at(-1))]).toEqual([kept, expect.stringContaining('lacks app/on;')]);
+    expect((await site.finish(config.status())).instances).toMatchObject([{ state: 'rejected' }]);
+    await expect.poll(() => readFile(options.lastKnownGoodFile, 'utf8')).toContain('"value":6');
+    const restarted = await configOf(await site.connect()).live('', options);
+    restarted.on('error', () => undefined);
+    await site.clock.advance(100);
+    expect(restarted.value).toEqual(kept);
+    await site.finish(config.set('on', false));
+    await site.clock.advance(100);
+    expect([live.staleMs, restarted.staleMs]).toEqual([0, 0]);
   });
 
   it('takes a deletion that was made while its process was down', async () => {

@@ -16,7 +16,7 @@ import { ListenerOutcomes } from './live/listener-outcomes.js';
 import type { LiveConfigParts } from './live/live-options.js';
 import type { LiveSource } from './live/live-source.js';
 import { LiveValue } from './live/live-value.js';
-import { checkNotLost } from './live/lost-settings.js';
+import type { LostSettings } from './live/lost-settings.js';
 import { ReaderStanding } from './live/reader-standing.js';
 import { folderOf, namespaceOf } from './live/settings-object.js';
 import { REGISTRATION_WAIT_MS, type Registration } from './readers/reader-registry.js';
@@ -33,6 +33,7 @@ export type LiveStart<Value extends object> = {
   readonly hooks: Hooks<Value>;
   readonly feed: ConfigFeed;
   readonly file: LastKnownGoodFile | null;
+  readonly lost: LostSettings;
 };
 type LiveEvents<Value> = { change: { readonly value: Value; readonly revision: number }; error: unknown };
 
@@ -187,7 +188,7 @@ export class LiveConfig<Value extends object> implements Disposable {
     this.close();
   }
 
-  #createValue({ first, isFromFile, hooks, file }: LiveStart<Value>): LiveValue<Value> {
+  #createValue({ first, isFromFile, hooks, file, lost }: LiveStart<Value>): LiveValue<Value> {
     const { history } = this.parts.watches;
     return new LiveValue(
       {
@@ -201,7 +202,7 @@ export class LiveConfig<Value extends object> implements Disposable {
           }
           this.#emitChange(current, hooks);
         },
-        checkSuccessor: (last, next) => checkNotLost(last, next, history),
+        lost,
         accepted: (stored) =>
           void file?.save(stored, this.staleMs, stored.historyEpoch === history.epoch ? history.id : null),
         failed: (error) => this.#failed(error),

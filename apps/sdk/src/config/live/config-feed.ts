@@ -12,6 +12,8 @@ export type SourcedSetting = {
   readonly value: unknown;
   readonly namespace: string;
   readonly secret?: true;
+  /** The cluster has lost it, and this is its last value. */
+  readonly isLost?: true;
 };
 /** Settings as of one revision. */
 export type ConfigState<Setting = SourcedSetting> = {

@@ -3,6 +3,7 @@ import type { Sleeps } from '../../waiting/sleeps.js';
 import { AppliedValue, isActive, type Valid } from './applied-value.js';
 import { contentOf, type FeedState } from './config-feed.js';
 import { asReason, type Hooks } from './hooks.js';
+import { errorOfLost, type LostSettings } from './lost-settings.js';
 import type { Standing } from './reader-standing.js';
 
 /** The delays before `apply` is tried again. The last one repeats. */
@@ -15,8 +16,7 @@ type ValueParts<Value extends object> = {
   readonly hooks: Hooks<Value>;
   readonly sleeps: Sleeps;
   readonly changed: (current: Valid<Value>) => void;
-  /** Throws if the new stored settings must not replace the last ones, whatever the validator says. */
-  readonly checkSuccessor?: (last: FeedState, next: FeedState) => void;
+  readonly lost?: LostSettings;
   /** Other stored settings are in use now. */
   readonly accepted: (stored: FeedState) => void;
   /** The stored settings cannot be used. */
@@ -47,6 +47,8 @@ export class LiveValue<Value extends object> {
   #retryCount = 0;
   /** During a retry, the failure that has been reported already. */
   #repeatedReason: string | null = null;
+  /** What was last reported about lost settings. */
+  #lostMessage: string | undefined;
 
   /** @param first has been applied */
   constructor(
@@ -91,7 +93,7 @@ export class LiveValue<Value extends object> {
     return this.#enqueue(async () => {
       if (!isActive(overlay)) return;
       await this.#judge(stored, false);
-      await this.#useOverlay(overlay);
+      await this.#useOverlay({ ...overlay, state: this.#withLost(overlay.state) });
       // Otherwise another step follows, and `stored` is not in effect before it.
       if (isActive(overlay)) this.#settle();
     });
@@ -108,7 +110,12 @@ export class LiveValue<Value extends object> {
     return (this.#steps = this.#steps.then(() => (this.#closed.signal.aborted ? undefined : step())));
   }
 
-  async #judge(state: FeedState, isForced: boolean): Promise<void> {
+  #withLost(state: FeedState): FeedState {
+    return this.parts.lost?.complete(this.#valid, state) ?? state;
+  }
+
+  async #judge(stored: FeedState, isForced: boolean): Promise<void> {
+    const state = this.#withLost(stored);
     const content = contentOf(state);
     const previous = this.#judged;
     // Settings that `apply` once refused may have become the current ones as a candidate.
@@ -123,7 +130,7 @@ export class LiveValue<Value extends object> {
     this.#cancelRetry();
     const { hooks } = this.parts;
     try {
-      this.parts.checkSuccessor?.(this.#base, state);
+      this.parts.lost?.check(this.#base, state);
       const value = await (this.current.candidates.length > 0 ? hooks.validateInTime(state) : hooks.validate(state));
       this.#valid = { ...state, content, candidates: [], value };
     } catch (error) {
@@ -174,11 +181,15 @@ export class LiveValue<Value extends object> {
     const { state, content, reason } = this.#judged;
     const { fault } = this.#applied;
     const faultReason = fault === null ? null : asReason(`the last good value could not be applied again: ${fault}`);
+    // A new instance would start without the lost settings, so this one does not count as current.
+    const lost = errorOfLost(this.#valid);
+    if (lost !== null && lost.message !== this.#lostMessage) this.parts.failed(lost);
+    this.#lostMessage = lost?.message;
     this.parts.settled({
       judged: state,
       content,
-      accepted: fault === null ? this.#valid : null,
-      reason: faultReason ?? reason,
+      accepted: fault === null && lost === null ? this.#valid : null,
+      reason: faultReason ?? reason ?? (lost && asReason(lost.message)),
     });
     if (fault === null && !this.#owesStored()) this.#cancelRetry();
     else if (this.#retry === null) void this.#retryLater();

@@ -7,7 +7,7 @@ import { Hooks } from './hooks.js';
 import { LastKnownGoodFile } from './last-known-good.js';
 import { checkLiveOptions, type LiveConfigParts } from './live-options.js';
 import { LiveSource } from './live-source.js';
-import { checkNotLost, FILE_EPOCH } from './lost-settings.js';
+import { errorOfLost, FILE_EPOCH, LostSettings } from './lost-settings.js';
 
 /** How long the client may need to leave an endpoint that is silent or cannot serve. */
 const ENDPOINT_PATIENCE_MS = 3_000;
@@ -40,14 +40,19 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
   // A file that no longer passes the validator is no fallback.
   const [fallback] = saved === null ? [] : await Promise.allSettled([hooks.validate(saved)]);
   const feed = fallback?.status === 'fulfilled' ? source.feed() : source.firstFeed();
-  const start = { source, hooks, file, feed, isClusterUp: false };
+  const lost = new LostSettings(history, namespaces);
+  const start = { source, hooks, file, feed, lost, isClusterUp: false };
   let rejectedRevision = 0;
   try {
     const state = await (fallback?.status === 'fulfilled' ? readInTime(parts, feed) : feed.next());
     if (state === null) throw new UnavailableError(`the cluster gave no value in time (${parts.whyUnanswered()})`);
     start.isClusterUp = true;
-    if (saved !== null && fallback?.status === 'fulfilled')
-      checkNotLost({ ...saved, historyEpoch: FILE_EPOCH }, state, history);
+    if (saved !== null && fallback?.status === 'fulfilled') {
+      const last = { ...saved, historyEpoch: FILE_EPOCH };
+      lost.check(last, state);
+      const lacking = errorOfLost(lost.complete(last, state));
+      if (lacking !== null) throw lacking;
+    }
     rejectedRevision = state.revision;
     const value = await hooks.validate(state);
     await hooks.apply(value);
