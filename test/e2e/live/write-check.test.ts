@@ -31,6 +31,19 @@ describe('a write that a reader rejects', () => {
     expect([live.value.max, await fleet.states()]).toEqual([2, ['current']]);
   });
 
+  it.each(['apply', 'listener'])('is refused while its %s fails, and a valid one is not', async (hook) => {
+    const fleet = await Fleet.start();
+    const fail = ({ max }: Limits): void => {
+      if (max > 1) throw new Error('ECONNREFUSED');
+    };
+    const { live } = await fleet.add(hook === 'apply' ? { apply: fail } : {});
+    live.on('change', ({ value }) => fail(value));
+    await fleet.set(2);
+    expect(await fleet.states()).toEqual(['rejected']);
+    await expect(write(fleet, 'limits/max', 0)).rejects.toMatchObject(refused('REJECTED'));
+    await write(fleet, 'limits/max', 3);
+  });
+
   it('needs no time to pass, so that a test with a manual clock can await a write', async () => {
     const fleet = await Fleet.start({ nodes: 3 });
     await fleet.add();
@@ -127,6 +140,21 @@ describe('a write without effect', () => {
     await fleet.add({ validate: upTo(5) });
     await expect(write(fleet, key, value)).rejects.toMatchObject(refused('UNUSED'));
     for (const other of ['limits/burst', 'limits/max2', 'colour']) await write(fleet, other, 1);
+  });
+
+  it.each([
+    ['features/disable-refunds', 'features/disableRefunds'],
+    ['features/dryRun', 'features/dry_run'],
+    ['FEATURES_NEW_SEARCH', 'features/newSearch'],
+  ])('is refused for %s, which spells the unstored %s in another style', async (key, meant) => {
+    const fleet = await Fleet.start();
+    const optional = z.boolean().optional();
+    const features = z.object({ disableRefunds: optional, dry_run: optional, newSearch: z.boolean().default(true) });
+    await fleet.set({}, 'features');
+    using _live = await fleet.finish(fleet.config.live('', { validate: z.object({ features }) }));
+    await fleet.pass();
+    await expect(write(fleet, key, false)).rejects.toThrow(`did you mean ${meant}?`);
+    await write(fleet, 'FEATURES_OLD_SEARCH', false);
   });
 
   it('is not a similar key that comes with the declared one', async () => {
@@ -235,6 +263,10 @@ it.each([
   ['a: 1', 'DIR="C:\\new"', 'env'],
   ['v: 1.9.2', 'v: 1.10', 'yaml'],
   ['v: "1.9"', '{"v": 1.10}', 'json'],
+  ['v: ["18.19"]', 'v: [18.20]', 'yaml'],
+  ['v: ["18.19"]', '{"v": ["18.19", 20.10]}', 'json'],
+  ['v: [{node: "18.19"}]', 'v = [{node = 18.20}]', 'toml'],
+  ['v: [{on: true}]', '{"v": [{"on": "False"}]}', 'json'],
   ['a: 1', 'commit: 1234e56', 'yaml'],
   ['a: 1', 'zip: 01234', 'yaml'],
   ['a: 1', 'PASSWORD=abc#def', 'env'],
@@ -252,6 +284,22 @@ it('refuses altered text in a field, and takes another word for a boolean', asyn
   for (const value of [{ tls: { on: 'False' } }, { v: 1.1 }])
     await expect(write(fleet, 'db', value)).rejects.toMatchObject(refused('FILE'));
   await write(fleet, 'db', { tls: { on: 'require' }, v: '1.10' });
+});
+
+it('restores earlier text in place of a boolean', async () => {
+  const fleet = await Fleet.start();
+  const { config } = fleet;
+  const toRevision = await fleet.set('off', 'mode');
+  const calls = [
+    () => config.undo(),
+    () => config.rollback('mode', { toRevision }),
+    () => config.rollbackAll({ toRevision }),
+  ];
+  for (const restore of calls) {
+    await fleet.set(true, 'mode');
+    await fleet.finish<unknown>(restore());
+    expect((await fleet.finish(config.get('mode')))?.value).toBe('off');
+  }
 });
 
 it('does not roll back a neighbour whose name starts with that of the section', async () => {

@@ -220,3 +220,46 @@ it("Nest's ConfigModule, which copies what its loader returns, gets no default i
   const { password = 'changeme' } = { ...loaded };
   expect(() => String(password)).toThrow('password is a secret');
 });
+
+it.each([
+  [KEY, 'hunter2', KEY, 'hunter2'],
+  ['db', { password: 'hunter2' }, KEY, 'hunter2'],
+  [KEY, 'hunter2', 'db', { password: 'hunter2' }],
+])('the plain past of %s = %j outlasts the secret %s', async (plainKey, plain, key, value) => {
+  const ends: readonly ((config: ConfigClient) => Promise<unknown>)[] = [
+    (config) => config.delete(key).then(() => config.purgeHistory()),
+    (config) => config.set(key, 'unused', { secret: false }),
+  ];
+  for (const end of ends) {
+    const config = newConfig();
+    const { revision } = await config.set(plainKey, plain);
+    await config.apply([
+      ...(plainKey === key ? [] : [{ key: plainKey, delete: true as const }]),
+      { key, value, ...SECRET },
+    ]);
+    await end(config);
+    const past = await latchkey.kv.range({ prefix: `config/${config.namespace}/` }, { revision });
+    const shown = [past.entries.map((entry) => entry.text()), await config.history(plainKey)];
+    expect(JSON.stringify(shown)).not.toContain('hunter2');
+  }
+});
+
+it('an import of secrets takes no variable for one, and makes no number of one', async () => {
+  const config = newConfig();
+  await config.set('old', 'hunter2', SECRET);
+  const take = (text: string) => config.import(text, { format: 'yaml', secret: true });
+  for (const text of ['$DB_PASSWORD', '$(cat password)', '%DB_PASSWORD%', '{{ .Values.password }}'])
+    await expect(take(`old: '${text}'`)).rejects.toThrow('unexpanded variable');
+  for (const text of ['old: 1234', 'old: true', 'pin: 1234', 'other: 987654'])
+    await expect(take(text)).rejects.toThrow('put it in quotes');
+  await take('old: $ecret\npin: "1234"\nport: 5432');
+  expect((await config.getAll('', REVEAL)).map(({ value }) => value)).toEqual(['$ecret', '1234', 5432]);
+});
+
+it('the CLI exports no variable with a placeholder', async () => {
+  const config = newConfig();
+  await config.set(KEY, 'hunter2', SECRET);
+  const command = ['export', config.namespace, '--format', 'env'];
+  expect(await cli(...command)).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining('--reveal') });
+  expect((await cli(...command, '--reveal')).stdout).toContain('DB_PASSWORD=hunter2');
+});

@@ -8,7 +8,7 @@ import { readYaml } from './formats/yaml.js';
 import { writeYaml } from './formats/yaml-writer.js';
 import { warnOfClashes, warnOfEscapedPath, warnOfTypeChange } from './import-effects.js';
 import { SecretMarks } from './secret-marks.js';
-import { flatten, isMask, nest, type Settings, type Tree } from './settings-tree.js';
+import { flatten, isMask, isTree, nest, type Settings, type Tree } from './settings-tree.js';
 import { SourceFile } from './source-file.js';
 import { replacedKeys, warnOfKeptFlagFields, warnOfPlainImport } from './split-values.js';
 import { WholeValues, withObjects, type NamespaceSchemas } from './whole-values.js';
@@ -48,6 +48,8 @@ export type ParsedConfigFile = {
 type NamespaceRules = {
   readonly schemas?: NamespaceSchemas;
   readonly secretKeys?: readonly string[];
+  /** The whole value of a stored key, if `current` has only its outline. */
+  readonly storedAt?: (key: string) => unknown;
   /** Whether the namespace has this value already, in the setting `key` or in the field of it that `fields` lead to. */
   readonly isUnchanged?: ((key: string, fields: readonly string[], value: unknown) => boolean) | undefined;
 };
@@ -80,7 +82,7 @@ export function formatOfFileName(path: string): ConfigFormat | undefined {
 export function readConfigFile(
   { name, format, bytes, documents, depth, prefix = '', hidesValues, prune = false, syncedKeys, samples }: ConfigFile,
   current: Settings,
-  { schemas = NO_SCHEMAS, secretKeys = [], isUnchanged }: NamespaceRules = {},
+  { schemas = NO_SCHEMAS, secretKeys = [], storedAt = (key) => current.get(key), isUnchanged }: NamespaceRules = {},
 ): ParsedConfigFile {
   const file = new SourceFile(name, bytes, hidesValues);
   file.syncedKeys = syncedKeys === undefined ? null : new Set(syncedKeys);
@@ -122,7 +124,7 @@ export function readConfigFile(
   if (areFlags) warnOfPlainImport(file, settings, kept);
   else warnOfClashes(file, settings, kept);
   const markedKeys = marks.among(settings, secretKeys);
-  const alterations = file.alterations(current);
+  const alterations = file.alterations(heldValues(current, storedAt));
   return {
     settings,
     replacedKeys: replaced,
@@ -130,6 +132,20 @@ export function readConfigFile(
     ...(markedKeys.length > 0 && { markedKeys }),
     warnings:
       isUnchanged === undefined ? file.warnings() : warningsOfChanges(file, settings, { isUnchanged, areFlags }),
+  };
+}
+
+/** Finds the stored value at a path, also within a list or an object. A new item of a list is compared with the last one. */
+function heldValues(current: Settings, storedAt: (key: string) => unknown): (path: readonly string[]) => unknown {
+  let last: { readonly key: string; readonly value: unknown } | undefined;
+  const memberOf = (value: unknown, name: string): unknown =>
+    Array.isArray(value) ? (value[Number(name)] ?? value.at(-1)) : isTree(value) ? value[name] : undefined;
+  return (path) => {
+    const end = path.findLastIndex((_, at) => current.has(path.slice(0, at + 1).join('/'))) + 1;
+    if (end === 0) return undefined;
+    const key = path.slice(0, end).join('/');
+    if (last?.key !== key) last = { key, value: storedAt(key) };
+    return path.slice(end).reduce(memberOf, last.value);
   };
 }
 

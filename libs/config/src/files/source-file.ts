@@ -79,10 +79,10 @@ export class SourceFile {
     if (this.#warnings.length <= MAX_KEPT_WARNINGS || isAltered(undefined)) this.#add({ cause, position, isAltered });
   }
 
-  /** The messages about the values that are altered. */
-  alterations(current: ReadonlyMap<string, unknown>): readonly string[] {
+  /** The messages about the values that are altered. @param heldAt gives the stored value that a path replaces */
+  alterations(heldAt: (path: readonly string[]) => unknown): readonly string[] {
     return this.#warnings
-      .filter(({ isAltered, path = [] }) => isAltered?.(current.get(path.join('/'))))
+      .filter(({ isAltered, path = [] }) => isAltered?.(heldAt(path)))
       .slice(0, MAX_WARNINGS)
       .map(({ cause, position }) => this.describe(cause, position));
   }

@@ -19,6 +19,7 @@ import { namespaceSchemas, type PrefixSchema } from './namespace-schemas.js';
 import { reconcileFields, type Import } from './object-fields.js';
 import { packValues, valueAt, type PackedSettings } from './packed-values.js';
 import { isSameJson, settingJson } from './setting-json.js';
+import { retypedSecrets } from './retyped-secrets.js';
 import { runTogetherKeys, secretFieldKeys } from './similar-names.js';
 import { ValidatorCache } from './validator-cache.js';
 import { equalityFor, shapedKeys } from './synced-file.js';
@@ -39,6 +40,8 @@ type ImportInput = {
   readonly edits?: KeptEdits | undefined;
   /** Leaves out the warnings about how an unchanged value is spelt. */
   readonly ignoresUnchanged?: boolean;
+  /** Every setting of the file will be stored as a secret. */
+  readonly areSecrets?: boolean;
 };
 
 export type ImportedSettings = PackedSettings & {
@@ -64,7 +67,7 @@ export type ImportedSettings = PackedSettings & {
  * @throws ConfigFileError
  */
 export function importSettings(
-  { file, current, schemas = [], secretKeys = [], fileSchema, edits, ignoresUnchanged }: ImportInput,
+  { file, current, schemas = [], secretKeys = [], fileSchema, edits, ignoresUnchanged, areSecrets }: ImportInput,
   cache: ValidatorCache = new ValidatorCache(),
 ): ImportedSettings | { readonly tooLarge: string } {
   const indexes = new Map(current.keys.map((key, index) => [key, index]));
@@ -74,10 +77,11 @@ export function importSettings(
     replacedKeys,
     markedKeys = [],
     warnings: fileWarnings,
-    alterations,
+    alterations: ofText = [],
   } = readConfigFile(file, new Map(current.keys.map((key, index) => [key, outlineOf(heldAt(index))])), {
     schemas: namespaceSchemas(schemas, cache),
     secretKeys,
+    storedAt: (key) => heldAt(indexes.get(key) ?? 0),
     isUnchanged: ignoresUnchanged === true ? unchangedIn(current, indexes, secretKeys) : undefined,
   });
   // `$schema` points an editor to the file's schema.
@@ -87,6 +91,7 @@ export function importSettings(
   const stored = new Set(current.keys);
   const compared = { file, settings, stored, heldAt: (key: string) => heldAt(indexes.get(key) ?? 0) };
   const warnings = fileWarnings.concat(reconcileFields(compared));
+  const alterations = ofText.concat(areSecrets === true ? retypedSecrets(compared, markedKeys) : []);
   const imported: { readonly key: string; readonly bytes: Buffer; readonly isSame: boolean }[] = [];
   const isSameValue = equalityFor(file, secretKeys);
   const differing = { count: 0, bytes: 0 };
@@ -114,7 +119,7 @@ export function importSettings(
     ...(file.syncedKeys && { shapedKeys: shapedKeys(compared, namespaceSchemas(schemas, cache)) }),
     ...(problem && { editProblem: problem }),
     settingCount: settings.size,
-    ...(alterations && { alterations }),
+    ...(alterations.length > 0 && { alterations }),
     warnings,
   };
 }

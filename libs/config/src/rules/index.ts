@@ -5,4 +5,4 @@ export { FLAG_FIELDS } from './flag-fields.js';
 export { SecretNames, spellingOf, type SecretValueOf } from './secret-names.js';
 export { hiddenSettings, isOverwritten, withChanges, type Guarded, type Hidden } from './hidden-settings.js';
 export { editDistance } from './edit-distance.js';
-export { isSlipOf, respelledKey } from './slips.js';
+export { bareName, isSlipOf, respelledKey } from './slips.js';

@@ -2,7 +2,8 @@
 const MAX_SHORT_WORD_LETTERS = 4;
 const MIN_LETTERS = 3;
 
-const bare = (name: string): string => name.toLowerCase().replaceAll(/[\s/._-]/g, '');
+/** A name or a path without its case and separators. */
+export const bareName = (name: string): string => name.toLowerCase().replaceAll(/[\s/.:\\_-]/g, '');
 const withoutDigits = (name: string): string => name.replaceAll(/\d/g, '');
 
 /** `limits/max` for `limits.max` or `/limits/max`. */
@@ -18,10 +19,10 @@ export function isSlipOf(typed: string, meant: string): boolean {
   const differing = typed
     .split('/')
     .slice(0, names.length)
-    .flatMap((name, at) => (name === names[at] ? [] : [[bare(name), bare(names[at] ?? '')] as const]));
+    .flatMap((name, at) => (name === names[at] ? [] : [[bareName(name), bareName(names[at] ?? '')] as const]));
   const [first] = differing;
   if (first === undefined) return false;
-  return bare(typed) === bare(meant) || (differing.length === 1 && isOneKeystroke(...first));
+  return bareName(typed) === bareName(meant) || (differing.length === 1 && isOneKeystroke(...first));
 }
 
 function isOneKeystroke(one: string, other: string): boolean {

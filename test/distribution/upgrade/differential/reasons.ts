@@ -4,7 +4,7 @@ export type Reason = { readonly why: string; readonly matches: (finding: Finding
 
 const says = (outcome: unknown, pattern: RegExp): boolean => pattern.test(JSON.stringify(outcome) ?? '');
 const SECRET_REFUSAL =
-  /is a secret[,;]|is the mask of a secret|holds a secret;|(includes|would delete|would hide|would replace) (a|the) secret|only a placeholder for secrets|is a part of its key/;
+  /is a secret[,;]|is the mask of a secret|holds a secret;|(includes|would delete|would hide|would replace) (a|the) secret|only a placeholder for secrets|is a part of its key|would not be stored as text/;
 const SECRET_REMARK =
   /kept secret|keeps its value, and the object|deletes the secret|from a secret to plain text|named like a secret|was a secret before|a secret in |secrets in plain text/;
 

@@ -138,6 +138,10 @@ function addExport(config: Command, output: Output): void {
           const exported = await client.export({ ...flags, ...scope });
           return exported;
         });
+        // A program would take the placeholder for the secret.
+        const [, secret] = flags.format === 'env' ? (/^([\w.-]+)='<latchkey:secret>'$/m.exec(text) ?? []) : [];
+        if (secret !== undefined)
+          throw usageError(`${secret} is a secret; pass --reveal, or use another --format to get a placeholder`);
         output.line(text.replace(/\n$/, ''));
       },
     );

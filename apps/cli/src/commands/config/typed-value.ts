@@ -16,7 +16,7 @@ export async function refuseAlteredNumber(
   const held = respelled.length === 0 || isSecret ? undefined : await heldAt(config, key);
   for (const { literal, path } of respelled) {
     // A secret must come back as it was typed.
-    const old = isSecret ? '' : path.reduce((each, name) => Object(each)[name], held);
+    const old = isSecret ? '' : path.reduce(memberOf, held);
     const problem = alteredText(literal, Number(literal), old);
     if (problem === null) continue;
     const fix = typeof value === 'number' || isSecret ? 'use --string' : 'put it in double quotes';
@@ -24,6 +24,10 @@ export async function refuseAlteredNumber(
     throw new CliError(EXIT_CODE.aborted, message, 'STRICT_REFUSED', { canForce: true });
   }
 }
+
+/** A new item of a list is compared with the last one. */
+const memberOf = (value: unknown, name: PropertyKey): unknown =>
+  Object(value)[name] ?? (Array.isArray(value) ? value.at(-1) : undefined);
 
 /** The value of the key, or of that field of an object above it. Undefined for a caller who may only write. */
 async function heldAt(config: ConfigClient, key: string): Promise<unknown> {

@@ -139,6 +139,7 @@ export async function parseFile(
       fileSchema: schema,
       edits,
       ignoresUnchanged: request.strict === true,
+      areSecrets: request.secret === true,
       secretKeys,
       current: await packed(parts, stored, (key, value) => {
         const plain = parts.sealer.open(settingKey(namespace, key), value);

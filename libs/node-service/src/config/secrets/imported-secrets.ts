@@ -9,7 +9,8 @@ import type { KeptSecrets } from './keep-secrets.js';
 
 type Import = { readonly request: RequestOf<'configImport'>; readonly imported: ImportedSettings };
 
-const NO_VALUE = /^(null|""|"\$\{.*\}")$/;
+/** Nothing, or what a shell or a template should have expanded. A password such as `$ecret` is neither. */
+const NO_VALUE = /^(null|""|"(\$?\{\{.*\}\}|\$\{.*\}|\$\(.*\)|\$[A-Z_][A-Z\d_]*|%[A-Z_][A-Z\d_]*%)")$/;
 
 /** A file's value for a secret is often a default, an unexpanded variable or empty. The result is what the import stores. @throws WireError */
 export function* withSecretsSpared(

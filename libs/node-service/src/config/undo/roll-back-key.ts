@@ -10,13 +10,14 @@ import {
   isSecretValue,
   isSyncComment,
   key as toKey,
+  type Command,
   type CommandOrigin,
   type Key,
   type StateReader,
 } from '@latchkey/state-machine';
 import { errorOfRefused, usedBefore } from '../../wire/recalled-outcome.js';
 import { wireError, WireError } from '../../wire/wire-error.js';
-import { settingKey } from '../settings/config-command.js';
+import { asUndoOf, settingKey } from '../settings/config-command.js';
 import { untilUndisturbed, type ConfigParts } from '../commit/config-parts.js';
 import { submit } from '../planner/submit.js';
 import { checkRollbackScope } from './rollback-scope.js';
@@ -73,10 +74,10 @@ export async function rollBackKey(
   // Dropping a hand edit is a step towards an undo of all.
   if (isSyncComment(reader.configHistory.versions(key).at(-1)?.comment ?? ''))
     await schedulerOf(parts.clock).share(refuseHalfRollback(reader, request, changes, call.guard.may));
-  const command = settingCommandOf(write);
+  const command = asUndoOf(settingCommandOf(write), targetRevision);
   const writes = [{ key: request.key, value }];
   const store = async (): Promise<ConfigDiffResult> => {
-    const written = await commitWrite(parts, write, origin);
+    const written = await commitWrite(parts, { write, command }, origin);
     if (written.deleted === 0) return { revision: written.revision, changes: [] };
     // For a repeated request, report what the first attempt changed, if that can still be read.
     const before = written.revision > revision ? current : await valueAt(written.revision - 1).catch(() => target);
@@ -106,10 +107,10 @@ function needsChange(reader: StateReader, key: Key, origin: CommandOrigin): bool
 
 async function commitWrite(
   { proposer }: ConfigParts,
-  write: RequestOf<'configSet'>,
+  { write, command }: { readonly write: RequestOf<'configSet'>; readonly command: Command },
   origin: CommandOrigin,
 ): Promise<ResultOf<'configSet'>> {
-  const [outcome] = (await proposer.propose([settingCommandOf(write)], origin)).outcomes;
+  const [outcome] = (await proposer.propose([command], origin)).outcomes;
   if (outcome === undefined) throw wireError('INTERNAL', 'the rollback had no outcome');
   if (outcome.type === 'refused') throw new WireError(errorOfRefused(outcome, isConditionalSetting(write)));
   const result = settingResult(outcome, write) ?? new WireError(usedBefore(outcome));

@@ -63,7 +63,10 @@ function problemOf(path: string, value: unknown, held: unknown, depth: number = 
     const problem = alteredText(['true', 'false'].find(isMisspelt) ?? typed, value, held);
     return problem === null ? undefined : `${path}: ${value} ${problem}`;
   }
-  if (!isFolder(value) || !isFolder(held) || depth === MAX_DEPTH) return undefined;
+  if (depth === MAX_DEPTH) return undefined;
+  if (Array.isArray(value) && Array.isArray(held))
+    return value.map((item, at) => problemOf(`${path}/${at}`, item, held[at] ?? held.at(-1), depth + 1)).find(Boolean);
+  if (!isFolder(value) || !isFolder(held)) return undefined;
   return Object.keys(value)
     .map((name) => problemOf(`${path}/${name}`, value[name], fieldOf(held, name), depth + 1))
     .find(Boolean);

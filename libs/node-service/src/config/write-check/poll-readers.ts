@@ -47,10 +47,10 @@ export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: 
       accepting.push({ reader, answer });
       return;
     }
-    // Its report may not be in yet, so it is asked about the present settings. Only the report tells of a failed `apply`.
-    const [control] = questions.ask([reader], new Map(), terms);
-    if ((await control)?.verdict !== 'rejected' && !(await scheduler.share(rejectsPresent(state, reader))))
-      found.rejection ??= { reader, answer };
+    // Its report may be late, or tell of a failed hook. So its validator is asked about the present settings.
+    const control = await questions.ask([reader], new Map(), terms)[0];
+    const hasNoSay = control ? control.verdict === 'rejected' : await scheduler.share(rejectsPresent(state, reader));
+    if (!hasNoSay) found.rejection ??= { reader, answer };
   };
   let kinds: readonly Kind[] = [];
   let known: ReadonlySet<string> | null = null;

@@ -140,7 +140,8 @@ export class WriteCheck {
     }: Terms,
   ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
-    const own = this.ownObjections(layers, may);
+    // Nobody has typed a value that comes from the history.
+    const own = undoneRevision > 0 ? [] : this.ownObjections(layers, may);
     if (own.length > 0) return refusalOf(own);
     const hidden = mayBeHidden ? null : await this.judgeEffect(layers, { may, undoneRevision, isSync });
     if (hidden !== null || isStrict) return hidden;
