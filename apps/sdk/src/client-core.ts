@@ -34,7 +34,6 @@ import type { KeptLease } from './session/kept-lease.js';
 import { LeaseGranter } from './session/lease-granter.js';
 import { SessionKeeper } from './session/session-keeper.js';
 import { listenForAbort, stopListening } from './waiting/shared-signal.js';
-import { PROOF_INTERVAL_MS } from './watch/cluster-contact.js';
 import { WatchHub } from './watch/watch-hub.js';
 import { TimedHolds } from './locks/timed/timed-holds.js';
 import { StartedWork } from './work/started-work.js';
@@ -103,7 +102,8 @@ export class ClientCore {
       endpointCount: settings.endpoints.length,
       isListening: () => this.watches.size + this.queues.heldCount > 0,
     }));
-    this.granter = new LeaseGranter({ requests: this.requests, heartbeat, clock, newLeaseId });
+    const carried = (leaseId: string): object => this.config.readers.accepted(leaseId);
+    this.granter = new LeaseGranter({ requests: this.requests, heartbeat, clock, newLeaseId, carried });
     this.instance = settings.instance ?? null;
     this.#registrar = this.instance === null ? null : new InstanceRegistrar(this.requests, clock, this.instance);
     this.sessions = new SessionKeeper({
@@ -135,7 +135,7 @@ export class ClientCore {
     });
     this.timedHolds = new TimedHolds({ clock, requests, granter, newLeaseId });
     this.heartbeatStarter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: this.sessions, sessionTtlMs });
-    watches.contact.onConfirming = () => this.heartbeatStarter.renewIfDueWithin(PROOF_INTERVAL_MS);
+    watches.contact.onConfirming = () => this.heartbeatStarter.renewAlong();
     const readers = new ReaderRegistry({ requests, sleeps, clock, random });
     const observed = observeReveals(observeConfigWrites(requests), readers);
     this.config = { requests: observed, watches, sleeps, work, readers, endpoints: this.#endpoints, whyUnanswered };

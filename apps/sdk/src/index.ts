@@ -56,7 +56,7 @@ export type { RecordedRun, RunOnceContext, RunOnceOptions } from './once/run-onc
 export type { JobLogger } from './jobs/job-logger.js';
 
 export type { ConfigImportResult } from './config/config-client.js';
-export type { ConfigSetOptions, ConfigWriteOptions } from './config/config-options.js';
+export type { ConfigSetOptions, ConfigWriteOptions, StatusOptions } from './config/config-options.js';
 export type { ConfigWritten } from './config/config-writer.js';
 export { ConfigClient } from './config/config-client.js';
 export type { ConfigEntry, ConfigVersion } from './config/config-entry.js';

@@ -167,6 +167,7 @@ export { isPlainWrite } from './validation/check-config.js';
 export { checkLabels, STALLED_LABEL, type InstanceInfo, type Labels } from './instance.js';
 export type { INSTANCE_OPERATIONS, ListedInstance } from './operations/instances.js';
 export type {
+  AcceptedRevisions,
   ParticipantState,
   ReaderStatus,
   RolloutAbort,

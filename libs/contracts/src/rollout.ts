@@ -108,6 +108,9 @@ export type ReaderStatus = InstanceInfo & {
   readonly reason: string | null;
 };
 
+/** The revisions that a session's readers have accepted since their last reports. The one with the highest `serial` counts. */
+export type AcceptedRevisions = { readonly serial: number; readonly byReader: Readonly<Record<number, number>> };
+
 /** What a running roll-out asks of one instance. */
 export type RolloutAssignment = {
   readonly id: number;

@@ -20,7 +20,7 @@ export async function reportRejection(
 ): Promise<void> {
   if (isForced && !process.stdout.isTTY) return;
   const wait = async (): Promise<void> => {
-    if (!isForced && (await config.status()).instances.every(({ reason }) => reason === null)) return;
+    if (!isForced && (await config.status({ ask: false })).instances.every(({ reason }) => reason === null)) return;
     await config.waitForInstances(revision, { timeoutMs: MOMENT_MS, signal: AbortSignal.timeout(MOMENT_MS) });
   };
   const error: unknown = await wait().catch((thrown: unknown) => thrown);

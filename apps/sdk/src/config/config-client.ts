@@ -50,6 +50,7 @@ import {
   type DiffOptions,
   type ExportOptions,
   type RollbackOptions,
+  type StatusOptions,
 } from './config-options.js';
 import type { ConfigParts } from './config-parts.js';
 import { Rollout, type RolloutOptions, type StartedRollout } from './rollouts/rollout.js';
@@ -201,8 +202,9 @@ export class ConfigClient {
   }
 
   /** Which instances read this namespace with `live`, and whether they use its present settings. */
-  async status(): Promise<ConfigStatus> {
-    return this.requests.call({ op: 'configStatus', namespace: this.namespace });
+  async status(options: StatusOptions = {}): Promise<ConfigStatus> {
+    const { ask } = CHECK.status(options);
+    return this.requests.call({ op: 'configStatus', namespace: this.namespace, ...(ask === false && { ask }) });
   }
 
   /**

@@ -23,6 +23,11 @@ export type ConfigSetOptions = ConfigWriteOptions & {
   readonly replace?: boolean;
 };
 
+export type StatusOptions = {
+  /** False costs the instances nothing, and shows every rejection, but one that has just accepted a change may show as `behind`. */
+  readonly ask?: boolean;
+};
+
 export type RollbackOptions = ConfigChangeOptions & Pick<ConfigRollbackOptions, 'toRevision' | 'partial' | 'rollout'>;
 export type DiffOptions = RevealOptions & {
   readonly fromRevision: number;
@@ -100,6 +105,7 @@ export const CHECK = {
     prefix: CHECKED_LATER,
     names: CHECKED_LATER,
   }),
+  status: optionCheck<StatusOptions>('config.status', { ask: FLAG }),
   setRetention: optionCheck<{ readonly versions: number }>('config.setRetention', { versions: CHECKED_LATER }),
   watch: optionCheck<ConfigWatchOptions>('config.watch', {
     fromRevision: NUMBER,

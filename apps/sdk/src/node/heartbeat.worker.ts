@@ -25,6 +25,7 @@ export type HeartbeatCommand =
    * `sentAt` holds one BigInt64: when the last acknowledged renewal was sent, in nanoseconds, or 0 if there is none.
    */
   | { readonly type: 'keep'; readonly leaseId: string; readonly ttlMs: number; readonly sentAt: SharedArrayBuffer }
+  | { readonly type: 'renewed'; readonly leaseId: string; readonly sentAtMs: number }
   | { readonly type: 'credentials'; readonly credentials: Credentials }
   | { readonly type: 'history'; readonly historyId: string | null }
   | { readonly type: 'stallPolicy'; readonly policy: StallPolicy }
@@ -130,6 +131,8 @@ function handle(message: ToHeartbeatWorker): void {
     case 'keep':
       client.sentAt.set(message.leaseId, new BigInt64Array(message.sentAt));
       return client.renewer.keep(message.leaseId, message.ttlMs);
+    case 'renewed':
+      return client.renewer.renewedElsewhere(message.leaseId, message.sentAtMs);
     case 'credentials':
       return client.renewer.setCredentials(message.credentials);
     case 'history':

@@ -56,6 +56,11 @@ export class WorkerHeartbeat implements Heartbeat {
     else this.#fallback.drop(leaseId);
   }
 
+  renewedElsewhere(leaseId: string, sentAtMs: number): void {
+    if (this.#fallback === null) this.#worker.post({ type: 'renewed', leaseId, sentAtMs });
+    else this.#fallback.renewedElsewhere?.(leaseId, sentAtMs);
+  }
+
   setCredentials(credentials: Credentials): void {
     this.#credentials = credentials;
     if (this.#fallback === null) this.#worker.post({ type: 'credentials', credentials });

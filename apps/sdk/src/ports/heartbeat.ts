@@ -22,6 +22,8 @@ export interface Heartbeat {
   onGone: ((leaseId: string, reason?: string) => void) | null;
   keep(leaseId: string, ttlMs: number): RenewalClock;
   drop(leaseId: string): void;
+  /** A renewal that was sent over another connection at this time has been acknowledged. */
+  renewedElsewhere?(leaseId: string, sentAtMs: number): void;
   /** Reconnects with new credentials. */
   setCredentials(credentials: Credentials): void;
   /** Renews only at nodes that serve this history. Null also allows nodes that announce none. */

@@ -44,6 +44,10 @@ export class DeferredHeartbeat implements Heartbeat {
     this.#started?.drop(leaseId);
   }
 
+  renewedElsewhere(leaseId: string, sentAtMs: number): void {
+    this.#started?.renewedElsewhere?.(leaseId, sentAtMs);
+  }
+
   setCredentials(credentials: Credentials): void {
     this.credentials = credentials;
     this.#started?.setCredentials(credentials);

@@ -57,6 +57,17 @@ describe('the start of a heartbeat', () => {
     expect(starter.startForLease(100, Infinity)).toBeNull();
   });
 
+  it('is helped by renewals that go with other requests, except in the lifetime of a script', async () => {
+    const { clock, starter, sessions, renewedAtMs } = start();
+    sessions.current = {};
+    for (let count = 0; count < 3; count += 1) {
+      await clock.advance(3_000);
+      starter.renewAlong();
+    }
+    await clock.advance(4_000);
+    expect(renewedAtMs).toEqual([4_000, 6_000, 9_000, 13_000]);
+  });
+
   it('does not happen after close', () => {
     const { clock, real, starter } = start();
     starter.close();

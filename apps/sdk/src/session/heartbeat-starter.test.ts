@@ -114,12 +114,11 @@ describe('the renewals of a client that only follows a setting', () => {
   }
 
   it('share the frames of its confirmations, except the first', async () => {
-    const shared = Array<string>(18).fill('leaseInfo,leaseKeepAlive');
-    expect(await idleMinute(SESSION_TTL_MS)).toEqual(['leaseInfo', 'leaseKeepAlive', 'leaseInfo', ...shared]);
+    const shared = Array<string>(19).fill('leaseInfo,leaseKeepAlive');
+    expect(await idleMinute(SESSION_TTL_MS)).toEqual(['leaseInfo', 'leaseKeepAlive', ...shared]);
   });
 
-  it('stay rare with a long session', async () => {
-    const renewals = (await idleMinute(60_000)).filter((frame) => frame.includes('leaseKeepAlive'));
-    expect(renewals).toHaveLength(3);
+  it('need no frame of their own with a long session', async () => {
+    expect(await idleMinute(60_000)).not.toContain('leaseKeepAlive');
   });
 });

@@ -7,6 +7,8 @@ import type { SessionKeeper } from './session-keeper.js';
 
 /** The least time that a late-starting thread gets to connect and renew, without help from the event loop. */
 const START_ALLOWANCE_MS = 5_000;
+/** A roll-out takes a renewal as a sign that the process is no short script. */
+const SCRIPT_LIFETIME_MS = 3_300;
 const POLL_MS = 10;
 
 type StarterParts = {
@@ -26,7 +28,7 @@ export class HeartbeatStarter {
   #deferred: DeferredHeartbeat | null;
   #isStarted: boolean;
   #timer: Timer | null = null;
-  #renewedAtMs: number | null = null;
+  #openedAtMs = Infinity;
 
   constructor(private readonly parts: StarterParts) {
     this.#deferred = parts.heartbeat instanceof DeferredHeartbeat ? parts.heartbeat : null;
@@ -38,6 +40,7 @@ export class HeartbeatStarter {
   }
 
   open(): void {
+    this.#openedAtMs = this.parts.clock.nowMs();
     // Between two renewals, a shorter session could fall below the allowance.
     if (this.parts.sessionTtlMs < 2 * START_ALLOWANCE_MS) this.start();
     // Also for a heartbeat that has started: on a busy machine, its thread may take longer than the session lasts.
@@ -65,13 +68,12 @@ export class HeartbeatStarter {
     return this.#waitWhile(() => this.#deferred !== null && this.parts.sessions.current === null, deadlineMs);
   }
 
-  /**
-   * Renews now if the next renewal over the main connection is due within this time. The first keeps its time, because
-   * a roll-out takes it as a sign that the process is no short script.
-   */
-  renewIfDueWithin(withinMs: number): void {
-    const dueMs = (this.#renewedAtMs ?? Infinity) + this.parts.sessionTtlMs / RENEWALS_PER_TTL;
-    if (dueMs <= this.parts.clock.nowMs() + withinMs) this.#renew();
+  /** Renews the session in the frame of another request, in place of its next renewal. */
+  renewAlong(): void {
+    const { clock, sessions, granter } = this.parts;
+    if (sessions.current === null || clock.nowMs() < this.#openedAtMs + SCRIPT_LIFETIME_MS) return;
+    if (this.#deferred?.isRenewing === false) this.#renew();
+    else granter.reconfirm([sessions.current]);
   }
 
   close(): void {
@@ -93,7 +95,6 @@ export class HeartbeatStarter {
 
   #renew(): void {
     if (this.#deferred?.isRenewing !== false) return this.close();
-    this.#renewedAtMs = this.parts.clock.nowMs();
     this.#scheduleRenewal();
     this.parts.granter.reconfirm();
   }

@@ -10,6 +10,8 @@ export type LeaseGranterParts = {
   readonly requests: RequestPort;
   readonly heartbeat: Heartbeat;
   readonly clock: Clock;
+  /** More fields for a renewal over the main connection. */
+  readonly carried?: (leaseId: string) => object;
   /** Returns a random id of 16 hex digits, of which the first is 0–7. */
   readonly newLeaseId: () => string;
 };
@@ -111,16 +113,20 @@ export class LeaseGranter {
     return [...this.#leases.values()];
   }
 
-  /** Asks the cluster now whether it still knows each lease. */
-  reconfirm(): void {
-    for (const lease of this.live) {
+  /** Asks the cluster now whether it still knows each lease. That renews it, so the heartbeat's next renewal can wait. */
+  reconfirm(leases: readonly KeptLease[] = this.live): void {
+    const { requests, heartbeat, clock, carried } = this.parts;
+    for (const lease of leases) {
       const { id } = lease;
-      lease
-        .reconfirm(() => this.parts.requests.call({ op: 'leaseKeepAlive', id }))
-        .catch((error: unknown) => {
-          // After any other failure, the heartbeat and the deadline decide.
-          if (hasCode(error, 'LEASE_NOT_FOUND')) this.gone(id);
-        });
+      const renew = async (): Promise<void> => {
+        const sentAtMs = clock.nowMs();
+        await requests.call({ op: 'leaseKeepAlive', id, ...carried?.(id) });
+        heartbeat.renewedElsewhere?.(id, sentAtMs);
+      };
+      lease.reconfirm(renew).catch((error: unknown) => {
+        // After any other failure, the heartbeat and the deadline decide.
+        if (hasCode(error, 'LEASE_NOT_FOUND')) this.gone(id);
+      });
     }
   }
 

@@ -98,6 +98,13 @@ export class LeaseRenewer {
     this.#leases.delete(id);
   }
 
+  /** Puts off the lease's next renewal, unless this connection has yet to renew it, or an announcement waits for that. */
+  renewedElsewhere(id: string, sentAtMs: number): void {
+    const lease = this.#leases.get(id);
+    if (lease === undefined || lease.renewedAtMs === -Infinity || this.#announcement !== null) return;
+    lease.dueMs = Math.max(lease.dueMs, sentAtMs + lease.ttlMs / RENEWALS_PER_TTL);
+  }
+
   /** Sends an idempotent request now, and with each renewal until it succeeds or is refused. It replaces an earlier one. */
   announce(request: ClientRequest): void {
     this.#announcement = { request, id: null };

@@ -40,6 +40,10 @@ export class MainThreadHeartbeat implements Heartbeat {
     this.#sentAtMs.delete(leaseId);
   }
 
+  renewedElsewhere(leaseId: string, sentAtMs: number): void {
+    this.#renewer.renewedElsewhere(leaseId, sentAtMs);
+  }
+
   setCredentials(credentials: Credentials): void {
     this.#renewer.setCredentials(credentials);
   }

@@ -244,6 +244,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
         options: { ...CHANGE, stages: [], bakeMs: 1, labels: {}, timeoutMs: 1_000, ifRunning: true },
       },
       getRollout: { args: [1], alsoTakes: optionalFirst },
+      status: { args: [{}], options: { ask: false } },
       waitForInstances: {
         args: [1, {}],
         options: { timeoutMs: 1, signal, allowStarting: true, applyTimeoutMs: 1, maxSilenceMs: 1 },

@@ -25,6 +25,7 @@ export class ClusterContact {
   #suspendedMs = 0;
   #wallOffsetMs = Infinity;
   #confirmation: { readonly askedAtMs: number; readonly done: Promise<number> } | null = null;
+  #confirmsAtMs = 0;
   #timer: Timer | null = null;
   readonly #followers = new Set<() => void>();
 
@@ -65,7 +66,10 @@ export class ClusterContact {
   /** Calls `wake` twice a second, and when a leader is back. Returns the function that ends this. */
   follow(wake: () => void): () => void {
     this.#followers.add(wake);
-    if (this.#timer === null) inBackground(() => this.#arm());
+    if (this.#timer === null) {
+      inBackground(() => this.#arm());
+      this.#confirmsAtMs = this.#ranAtMs + PROOF_INTERVAL_MS;
+    }
     return () => {
       this.#followers.delete(wake);
       if (this.#followers.size === 0) this.close();
@@ -85,6 +89,7 @@ export class ClusterContact {
         throw error;
       });
       this.#confirmation = { askedAtMs, done: reading.then(() => askedAtMs) };
+      this.#confirmsAtMs = askedAtMs + PROOF_INTERVAL_MS;
       this.onConfirming?.();
     }
     return this.#confirmation.done;
@@ -100,6 +105,8 @@ export class ClusterContact {
     this.#ranAtMs = this.nowMs();
     this.#timer = this.clock.setTimer(TICK_MS, () => {
       this.#arm();
+      // Also while no object can use it, for the sake of the renewal that goes with it.
+      if (this.hasLeader && this.#ranAtMs >= this.#confirmsAtMs) this.confirm().catch(() => undefined);
       this.#wakeFollowers();
     });
   }

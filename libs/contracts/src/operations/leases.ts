@@ -1,5 +1,7 @@
 import type { InstanceInfo } from '../instance.js';
 import { MAX_KEEPALIVE_TOKENS, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
+import type { AcceptedRevisions } from '../rollout.js';
+import { checkAccepted } from '../validation/check-rollout.js';
 import { checkFencingTokens, checkInteger, checkLeaseId, checkPositive } from '../validation/field-checks.js';
 import { idempotentWrite, optional, read, type NoFields } from './operation.js';
 
@@ -30,7 +32,7 @@ export const LEASE_OPERATIONS = {
   /** Lets a lease that its client has lost expire now. Unlike a revocation, this starts lock delays. */
   leaseAbandon: idempotentWrite<OfLease, { readonly revision: number }>({ id: checkLeaseId }),
   leaseKeepAlive: idempotentWrite<
-    OfLease & { readonly holding?: readonly number[] },
+    OfLease & { readonly holding?: readonly number[]; readonly accepted?: AcceptedRevisions },
     LeaseResult & {
       /** The tokens of `holding` that the lease does not hold. */
       readonly lost?: readonly number[];
@@ -38,6 +40,7 @@ export const LEASE_OPERATIONS = {
   >({
     id: checkLeaseId,
     holding: optional((value, field) => checkFencingTokens(value, field, MAX_KEEPALIVE_TOKENS)),
+    accepted: optional(checkAccepted),
   }),
   /**
    * Renews a lease through the log, and changes its TTL if one is given. With `unchangedSince`, the lease must be that of a timed

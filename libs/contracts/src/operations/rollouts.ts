@@ -1,8 +1,21 @@
 import { MAX_COMMENT_BYTES, MAX_KEY_BYTES, MAX_REASON_BYTES } from '../limits.js';
 import type { Warned } from '../plan.js';
-import type { ReaderStatus, RolloutAssignment, RolloutPlan, RolloutStatus, RolloutSummary } from '../rollout.js';
+import type {
+  AcceptedRevisions,
+  ReaderStatus,
+  RolloutAssignment,
+  RolloutPlan,
+  RolloutStatus,
+  RolloutSummary,
+} from '../rollout.js';
 import { checkChanges, checkNamespace } from '../validation/check-config.js';
-import { checkLayers, checkPaths, checkPlan } from '../validation/check-rollout.js';
+import {
+  checkAccepted,
+  checkLayers,
+  checkPaths,
+  checkPlan,
+  MAX_READERS_PER_REPORT,
+} from '../validation/check-rollout.js';
 import {
   checkBoolean,
   checkCount,
@@ -62,8 +75,6 @@ type VerdictRequest = OfLease & {
   readonly isCut?: boolean;
 };
 
-const MAX_READERS_PER_REPORT = 1_000;
-
 const checkReason: FieldCheck = (value, field) => checkText(value, field, MAX_REASON_BYTES);
 
 /** A reader is one `live` of a session, under a number that its client chooses. */
@@ -80,11 +91,11 @@ export const ROLLOUT_OPERATIONS = {
     reason: optional(checkReason),
   }),
   configReportEnd: leaseWrite<OfReader, AtRevision>({ lease: checkLeaseId, reader: checkCount }),
-  /** With `revision`: only the readers whose settings were written at or after it, and whether they have accepted that write. `expired` then lists the sessions of readers that have crashed lately. */
+  /** With `revision`: only the readers whose settings were written at or after it, and whether they have accepted that write. `expired` then lists the sessions of readers that have crashed lately. Unless `ask` is false, the readers that seem to be behind are asked first. */
   configStatus: read<
-    { readonly namespace: string; readonly revision?: number },
+    { readonly namespace: string; readonly revision?: number; readonly ask?: boolean },
     AtRevision & { readonly instances: readonly ReaderStatus[]; readonly expired?: readonly string[] }
-  >({ namespace: checkNamespace, revision: optional(checkPositive) }),
+  >({ namespace: checkNamespace, revision: optional(checkPositive), ask: optional(checkBoolean) }),
 
   rolloutStart: sessionWrite<
     ChangeContext & {
@@ -124,10 +135,14 @@ export const ROLLOUT_OPERATIONS = {
    * previous such watch, and ends with LEASE_NOT_FOUND when the lease does.
    */
   watchRollouts: onConnection<OfLease, AtRevision>({ lease: checkLeaseId }),
-  /** An instance that has passed the check and is no canary has no assignment. */
-  rolloutAssignments: read<OfLease, AtRevision & { readonly assignments: readonly RolloutAssignment[] }>({
-    lease: checkLeaseId,
-  }),
+  /**
+   * An instance that has passed the check and is no canary has no assignment. After `takesAccepted`, a reader that goes on accepting
+   * need not report again: `accepted` says so, here and in `leaseKeepAlive`.
+   */
+  rolloutAssignments: read<
+    OfLease & { readonly accepted?: AcceptedRevisions },
+    AtRevision & { readonly assignments: readonly RolloutAssignment[]; readonly takesAccepted?: boolean }
+  >({ lease: checkLeaseId, accepted: optional(checkAccepted) }),
   /** One verdict for all readers of the assignment. It has no effect if the roll-out no longer asks for it. */
   rolloutReport: leaseWrite<VerdictRequest, AtRevision>({
     lease: checkLeaseId,

@@ -11,11 +11,24 @@ import {
 import type { FieldCheck } from '../operations/operation.js';
 import type { RolloutStage } from '../rollout.js';
 import { checkNamespace, checkPrefix } from './check-config.js';
-import { checkBoolean, checkInteger, checkNoOthers, checkObject, checkText } from './field-checks.js';
+import { checkBoolean, checkInteger, checkNoOthers, checkObject, checkPositive, checkText } from './field-checks.js';
 import { refuse } from './invalid-request.js';
 
 const PLAN_FIELDS = new Set(['stages', 'bakeMs', 'labels', 'timeoutMs', 'ifRunning']);
 const PERCENTAGE = /^(?:100|[1-9]\d?)%$/;
+
+const ACCEPTED_FIELDS = new Set(['serial', 'byReader']);
+
+export const MAX_READERS_PER_REPORT = 1_000;
+
+export const checkAccepted: FieldCheck = (value, field) => {
+  const accepted = checkObject(value, field);
+  checkNoOthers(accepted, ACCEPTED_FIELDS, `${field}.`);
+  checkPositive(accepted['serial'], `${field}.serial`);
+  const revisions = Object.values(checkObject(accepted['byReader'], `${field}.byReader`));
+  if (revisions.length > MAX_READERS_PER_REPORT) refuse(field, `must list at most ${MAX_READERS_PER_REPORT} readers`);
+  for (const revision of revisions) checkPositive(revision, `${field}.byReader`);
+};
 
 export const checkPlan = (value: unknown, field: string, request: Readonly<Record<string, unknown>>): void => {
   const plan = checkObject(value, field);

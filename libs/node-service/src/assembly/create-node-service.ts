@@ -9,7 +9,6 @@ import { SystemClock } from '../runtime/system-clock.js';
 import { ClusterNode, type ReplicaFactory } from '../cluster/cluster-node.js';
 import { NodeEvents } from '../cluster/node-events.js';
 import { NodeStatus } from '../monitoring/health/node-status.js';
-import { HeldReports } from '../cluster/log/held-reports.js';
 import { Proposer } from '../cluster/log/proposer.js';
 import { attachConfig } from './attach-config.js';
 import { EarlyRenewals } from '../leases/early-renewals/early-renewals.js';
@@ -110,8 +109,7 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const logger = loggers.part('node');
   const node = new ClusterNode({ createReplica, ...parts, settings: options, events, logger });
   const replica = (): ClusterNode['serving'] => node.serving;
-  const heldReports = gathers(parts) ? new HeldReports(clock, node.state.reader) : undefined;
-  const proposer = new Proposer(replica, node.clusterVersion, heldReports);
+  const proposer = new Proposer(replica, node.clusterVersion);
   const early = attachEarlyRenewals({ options, clock, node, events }, loggers);
   const { access, ...lifecycle } = attachAccess({ options, clock, node, early, proposer, random, logger });
   const core: Core = { options, access, clock, node, events, proposer };
@@ -123,9 +121,9 @@ export function createNodeService(parts: NodeServiceParts): NodeService {
   const lockWatches = attachLockWatches(core);
   const acquisitions = attachLocks(core, leases);
   const { view: locks, waiters } = acquisitions;
-  const problems = new ProblemFinder(node, clock, locks, options.longHolds);
   attachCompactor(core);
   const { watches: rollouts, ...asking } = attachRollouts(core, attachLessor(core), { nodeId: options.nodeId, random });
+  const problems = new ProblemFinder(node, { clock, locks, ...asking }, options.longHolds);
   const settings = attachConfig(core, past, parts, asking);
   const watchHub = attachWatchHub(core, settings.config);
 

@@ -6,6 +6,8 @@ import type { Command, LeaseId, Need, Outcome, StateReader } from '@latchkey/sta
 import type { Guard } from '../auth/principal.js';
 import type { ConfigParts } from '../config/commit/config-parts.js';
 import type { SettingsWrite } from '../config/planner/review.js';
+import type { AcceptanceCalls } from '../config/readers/acceptance-calls.js';
+import type { Acceptances } from '../config/readers/acceptances.js';
 import type { Questions } from '../config/readers/questions.js';
 import type { PastValues } from '../cluster/history/past-values.js';
 import type { LockView } from '../locks/lock-view.js';
@@ -25,6 +27,8 @@ export type HandlerParts = {
   readonly leases: LeaseClient;
   readonly rollCall: RollCall;
   readonly questions: Questions;
+  readonly acceptances: Acceptances;
+  readonly acceptanceCalls: AcceptanceCalls;
   readonly returning: ReturningReaders;
   readonly config: ConfigParts;
   readonly clock: Clock;

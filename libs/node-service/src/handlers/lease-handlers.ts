@@ -63,7 +63,7 @@ export const remainingSince = (clock: Clock, sentAtMs: number, ttlMs: number): n
 const patientConnections = new WeakSet<Call['sink']>();
 
 async function keepAlive(
-  { reader, leases, clock, readBarrier }: HandlerParts,
+  { reader, leases, clock, readBarrier, acceptances }: HandlerParts,
   request: RequestOf<'leaseKeepAlive'>,
   { sink }: Call,
 ): Promise<ResultOf<'leaseKeepAlive'>> {
@@ -72,6 +72,7 @@ async function keepAlive(
   if (canWait) patientConnections.add(sink);
   const left = await (canWait ? leases.renewInBackground(id) : leases.renew(id));
   if (left === null) throw leaseNotFound();
+  if (request.accepted !== undefined) acceptances.note(id, request.accepted);
   if (request.holding === undefined) return { revision: reader.revision, id, ...left };
   // This node may have applied neither the grant nor the loss of a token.
   const renewedAtMs = clock.nowMs();

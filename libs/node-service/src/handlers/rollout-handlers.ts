@@ -97,9 +97,11 @@ export const ROLLOUT_HANDLERS = {
   watchRollouts: { needs: ownsLease },
   rolloutAssignments: {
     needs: ownsLease,
-    read: ({ reader, rollCall, questions }, { lease }, may) => {
+    *read({ reader, rollCall, questions, acceptanceCalls }, { lease, accepted }, may) {
       rollCall.responded(leaseId(lease));
-      return assignmentsOf(reader, leaseId(lease), may, questions.of(leaseId(lease)));
+      acceptanceCalls.responded(leaseId(lease), accepted);
+      const result = yield* assignmentsOf(reader, leaseId(lease), may, questions.of(leaseId(lease)));
+      return acceptanceCalls.isEnabled ? { takesAccepted: true, ...result } : result;
     },
   },
   rolloutReport: {

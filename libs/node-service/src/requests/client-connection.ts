@@ -87,6 +87,7 @@ const NO_RESULT = {};
  * frame.
  */
 export class ClientConnection implements AnswerSink, WatchSink {
+  readonly wantsOnlyNews = true;
   readonly unread: UnreadOutput = new UnreadOutput(
     () => this.gatheredAnswerBytes + this.encodingBytes + this.link.unsentBytes,
   );

@@ -42,7 +42,7 @@ export class Delivery {
         this.largeSends.sent(sink, message);
       }
       sink.deliver(watch, message);
-      if (message.content.type === 'events') watch.cursor = message.content.revision;
+      if (message.content.type === 'events') watch.cursor = watch.toldRevision = message.content.revision;
       watch.lastMessageAtMs = this.clock.nowMs();
       byteCount += message.byteCount;
       yield;

@@ -151,6 +151,7 @@ export class WatchHub {
       cursor,
       behindSinceMs: null,
       lastMessageAtMs,
+      toldRevision: cursor,
       isOver: false,
     };
     this.count += 1;
@@ -361,6 +362,8 @@ export class WatchHub {
       if (watch.cursor > revision || this.behind.has(watch) || !watch.sink.isWritable) continue;
       if (!this.access.allows(watch)) continue;
       watch.lastMessageAtMs = nowMs;
+      if (watch.sink.wantsOnlyNews === true && watch.toldRevision === revision) continue;
+      watch.toldRevision = revision;
       watch.sink.deliver(watch, progress);
       yield;
     }

@@ -7,6 +7,8 @@ import type { ErrorBody } from '@latchkey/contracts';
 export interface WatchSink {
   /** False while the client reads too slowly; `WatchHub.writable` is called when that has passed. */
   readonly isWritable: boolean;
+  /** Set if the client has signs of life of its own, and so needs no progress that is no news. */
+  readonly wantsOnlyNews?: boolean;
   /** Present if each large message takes memory of its own here until the client has read it. */
   readonly copiedBytes?: number | undefined;
   /** A revision that is larger ends the watch. Absent: no limit. */
@@ -30,5 +32,7 @@ export type Watch = {
   /** Since when the watch has been behind; null if it is live. */
   behindSinceMs: number | null;
   lastMessageAtMs: number;
+  /** The revision after which its client would resume. */
+  toldRevision: number;
   isOver: boolean;
 };

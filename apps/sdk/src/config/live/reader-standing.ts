@@ -14,7 +14,7 @@ export type Standing = {
   readonly accepted: Position | null;
 };
 
-/** Gives the revisions of a report. They follow the writes to the reader's keys and not every read, because each report is a log entry. */
+/** Gives the revisions of a report. They follow the writes to the reader's keys and not every read, so that an idle reader has nothing to tell. */
 export class ReaderStanding {
   #lastWrite: Position;
 

@@ -27,7 +27,7 @@ function instance() {
   const [isWanted, dropCandidates] = [vi.fn(() => true), vi.fn<() => void>()];
   const parts = { clock, lease, isWanted, dropCandidates, requests: requests.port, sleeps: new Sleeps(clock) };
   const participants = (readers: number[]) => readers.map(() => participant);
-  const watch = new AssignmentWatch(Object({ ...parts, participants, random: () => 0 }));
+  const watch = new AssignmentWatch(Object({ ...parts, participants, accepted: () => ({}), random: () => 0 }));
   onTestFinished(() => watch.stop());
   watch.open();
   const tell = (message: WatchMessage, id = requests.last('watchRollouts').id) => {

@@ -1,4 +1,4 @@
-import type { RolloutAssignment, WatchFrame } from '@latchkey/contracts';
+import type { RequestOf, RolloutAssignment, WatchFrame } from '@latchkey/contracts';
 import { errorFromBody, hasCode } from '../../errors/latchkey-error.js';
 import { CoalescedTask } from '../coalesced-task.js';
 import { AssignmentTask, type TaskParts } from './assignment-task.js';
@@ -9,11 +9,14 @@ const CONSEQUENCE = 'this instance cannot take part in checks and roll-outs';
 type WatchParts = Omit<TaskParts, 'confirm'> & {
   /** The client is connected, and has a reader. */
   readonly isWanted: () => boolean;
+  readonly accepted: () => Pick<RequestOf<'rolloutAssignments'>, 'accepted'>;
   readonly dropCandidates: () => void;
 };
 
 /** Follows what roll-outs ask of one session. The node only says that something may have changed; a read then gives all assignments. */
 export class AssignmentWatch {
+  /** Whether the cluster has said that it takes acceptances with renewals, and signals when it wants them sooner. */
+  takesAccepted = false;
   readonly #reading = new CoalescedTask(() => this.#read());
   readonly #readRetries: Retries;
   readonly #openRetries: Retries;
@@ -78,7 +81,11 @@ export class AssignmentWatch {
     const { requests, lease } = this.parts;
     while (!this.#isStopped) {
       try {
-        const { assignments } = await requests.call({ op: 'rolloutAssignments', lease: lease.id });
+        const request = { op: 'rolloutAssignments', lease: lease.id } as const;
+        // As late as possible, because the signal may have come right behind a change.
+        const refresh = (): typeof request => ({ ...request, ...this.parts.accepted() });
+        const { assignments, takesAccepted = false } = await requests.call(request, { refresh });
+        this.takesAccepted = takesAccepted;
         this.#readRetries.succeeded();
         if (!this.#isStopped) this.#assign(assignments);
         return;

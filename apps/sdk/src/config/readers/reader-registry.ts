@@ -1,4 +1,4 @@
-import type { RequestOf, WatchFrame } from '@latchkey/contracts';
+import type { AcceptedRevisions, RequestOf, WatchFrame } from '@latchkey/contracts';
 import { LatchkeyError } from '../../errors/latchkey-error.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeptLease } from '../../session/kept-lease.js';
@@ -43,6 +43,7 @@ export class ReaderRegistry {
   /** The number of the last reader. Numbers are never reused, so that no assignment can name a later reader. */
   #lastNumber = 0;
   #reservedCount = 0;
+  #serial = 0;
   #session: Session | null = null;
   #isConnected = false;
   readonly #heldBack = new Set<string>();
@@ -87,6 +88,16 @@ export class ReaderRegistry {
     const lease = this.#session?.lease.id;
     if (lease !== undefined)
       await sleeps.outlasts(requests.call({ op: 'configStartFailed', lease, ...failure }), REGISTRATION_WAIT_MS);
+  }
+
+  /** What the next renewal or read of this session tells the cluster. Nothing if that would not take it. */
+  accepted(leaseId: string): { readonly accepted?: AcceptedRevisions } {
+    const session = this.#session;
+    if (session?.lease.id !== leaseId || !session.watch.takesAccepted) return {};
+    const byReader: Record<number, number> = {};
+    for (const [number, { unreportedRevision }] of session.senders)
+      if (unreportedRevision !== null) byReader[number] = unreportedRevision;
+    return { accepted: { serial: (this.#serial += 1), byReader } };
   }
 
   /** Takes this instance out of `status`, checks and roll-outs. Its objects go on following the stored settings. */
@@ -159,6 +170,7 @@ export class ReaderRegistry {
       ...this.parts,
       lease,
       isWanted: () => this.#isConnected && this.#entries.size > 0 && this.#session?.isRegistered === true,
+      accepted: () => this.accepted(lease.id),
       participants: (numbers) => numbers.flatMap((number) => this.#readerInUse(number)?.participant ?? []),
       dropCandidates: () => {
         for (const { reader } of this.#entries.values()) reader.participant.dropAll();
@@ -179,6 +191,7 @@ export class ReaderRegistry {
         const report = this.#readerInUse(number)?.report() ?? null;
         return report !== null && this.#heldBack.has(entry.label) ? { ...report, revision: 0 } : report;
       },
+      takesAccepted: () => session.watch.takesAccepted,
       attempted: (isStored) => {
         session.isRegistered ||= isStored;
         if (isStored) session.watch.open();

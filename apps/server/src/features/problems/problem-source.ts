@@ -54,6 +54,7 @@ export class ProblemSource {
     const isCurrent = await this.catchUp();
     await this.service.access.authorize(principal, []);
     const { findings, gaps } = await this.survey();
+    await this.service.problems.prepare(findings);
     const unconfirmed = isCurrent || !this.service.node.isReady ? [] : ['the leader has not confirmed this state'];
     return inTurns(this.describe(findings, [...gaps, ...unconfirmed], principal));
   }

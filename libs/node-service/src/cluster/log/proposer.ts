@@ -10,7 +10,6 @@ import {
 } from '@latchkey/state-machine';
 import type { ClusterVersion } from '../upgrade/cluster-version.js';
 import { batchWeight } from './batch-weight.js';
-import type { HeldReports } from './held-reports.js';
 
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
 /**
@@ -51,7 +50,6 @@ export class Proposer {
   constructor(
     private readonly replica: () => Pick<Replica<ApplyResult>, 'propose' | 'atNextTurn'>,
     private readonly version: Pick<ClusterVersion, 'current' | 'require'>,
-    private readonly reports?: Pick<HeldReports, 'pass'>,
   ) {}
 
   /** Whether the command needs a newer cluster version than this node has applied. */
@@ -68,8 +66,7 @@ export class Proposer {
       const raised = this.version.require('this operation', versionOfCommand(gated));
       return raised.then(() => this.propose(commands, origin, options));
     }
-    const add = (): Promise<BatchResult> => this.add({ origin, commands }, options);
-    return this.reports?.pass(commands, add) ?? add();
+    return this.add({ origin, commands }, options);
   }
 
   private add(batch: CommandBatch, options?: ProposeOptions): Promise<BatchResult> {
@@ -102,7 +99,7 @@ export class Proposer {
   };
 }
 
-/** Every instance reports each change of a setting. Ending a report visits all roll-outs, which its weight leaves out. */
+/** A whole fleet may start or reject a change at once. Ending a report visits all roll-outs, which its weight leaves out. */
 const sharesEntry = (command: Command): boolean =>
   command.type === 'readerReport' ? command.report !== null : SHARING_COMMANDS.has(command.type);
 

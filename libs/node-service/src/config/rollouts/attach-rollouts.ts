@@ -1,11 +1,13 @@
 import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import { schedulerOf } from '@latchkey/scheduler';
-import { CLUSTER_IDENTITY, leaseId, type LeaseId } from '@latchkey/state-machine';
+import { BEHAVIOURS, CLUSTER_IDENTITY, leaseId, type LeaseId } from '@latchkey/state-machine';
 import type { ClusterNode } from '../../cluster/cluster-node.js';
 import type { NodeEvents } from '../../cluster/node-events.js';
 import type { Proposer } from '../../cluster/log/proposer.js';
 import { HidingRollouts } from './hiding-rollouts.js';
+import { AcceptanceCalls } from '../readers/acceptance-calls.js';
+import { Acceptances } from '../readers/acceptances.js';
 import { Questions } from '../readers/questions.js';
 import type { Lessor } from '../../leases/lessor/index.js';
 import type { RandomSource } from '../../ports/random.js';
@@ -26,6 +28,8 @@ export type AttachedRollouts = {
   readonly watches: RolloutWatches;
   readonly rollCall: RollCall;
   readonly questions: Questions;
+  readonly acceptances: Acceptances;
+  readonly acceptanceCalls: AcceptanceCalls;
   readonly returning: ReturningReaders;
 };
 
@@ -48,6 +52,9 @@ export function attachRollouts(
   };
   const rollCall = new RollCall(calling);
   const returning = new ReturningReaders(reader, clock);
+  const acceptances = new Acceptances({ ...calling, reader });
+  const isEnabled = (): boolean => node.clusterVersion.current >= BEHAVIOURS.release2;
+  const acceptanceCalls = new AcceptanceCalls({ ...calling, acceptances, returning, isEnabled });
   const driver = new RolloutDriver({
     clock,
     reader,
@@ -66,7 +73,11 @@ export function attachRollouts(
     returning.applied(result);
     driver.applied();
     watches.applied(result);
-    for (const change of result.leaseChanges) if (change.type === 'ended') rollCall.ended(change.leaseId);
+    for (const change of result.leaseChanges) {
+      if (change.type !== 'ended') continue;
+      rollCall.ended(change.leaseId);
+      acceptanceCalls.responded(change.leaseId);
+    }
   });
   node.state.onReplaced(() => watches.replaced());
   node.awaitCommitsWhile(() => !watches.isEmpty);
@@ -74,12 +85,21 @@ export function attachRollouts(
   events.onRoleChanged(() => driver.stop());
   events.onPeerChanged(() => returning.disturbed());
   events.onLeadershipReady(() => returning.disturbed());
+  // A follower that has restarted meets its peers before it knows of any reader.
+  node.onServingLeaderChanged(() => returning.disturbed());
   node.serveAsLeader('rollouts', async (_from, report) => {
     const [id, canary = ''] = Buffer.from(report).toString().split(' ');
     driver.healthy(Number(id), leaseId(canary));
     return new Uint8Array();
   });
-  return { watches, rollCall, returning, questions: new Questions({ ...calling, ...identity }) };
+  return {
+    watches,
+    rollCall,
+    returning,
+    acceptances,
+    acceptanceCalls,
+    questions: new Questions({ ...calling, ...identity }),
+  };
 }
 
 export function attachPlans({ node, clock }: Parts): PlanWaits {

@@ -3,6 +3,7 @@ import type { Steps } from '@latchkey/scheduler';
 import { queueNeed, type LeaseId } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import type { ClusterNode } from '../../cluster/cluster-node.js';
+import { fetchAcceptances, type StandingParts } from '../../config/readers/reader-status.js';
 import { queueNames } from '../../kv/pages.js';
 import type { LockView } from '../../locks/lock-view.js';
 import { bytesOfText, textOfBytes } from '../../wire/key-text.js';
@@ -33,11 +34,12 @@ export type Findings = {
   readonly revision: number;
 };
 
-/** Finds the problems of locks, elections and settings in this node's applied state. It writes nothing, and asks no other node. */
+/** Finds the problems of locks, elections and settings in this node's applied state. A search writes nothing, and asks no other node. */
 export class ProblemFinder {
   readonly reports: ClientReports;
   readonly handOvers: HandOvers;
-  private readonly parts: LockParts & SettingParts;
+  private readonly clock: Clock;
+  private readonly parts: LockParts & SettingParts & StandingParts;
   private readonly crashLoops: CrashLoops;
   private timer: Timer | null = null;
   private servedAtMs = -Infinity;
@@ -45,11 +47,11 @@ export class ProblemFinder {
 
   constructor(
     private readonly node: ClusterNode,
-    private readonly clock: Clock,
-    locks: LockView,
+    { clock, locks, acceptances, acceptanceCalls }: Omit<StandingParts, 'reader'> & { readonly locks: LockView },
     longHolds: readonly string[] = [],
   ) {
     const { reader } = node.state;
+    this.clock = clock;
     const connectedPeers = (): ReturnType<ClusterNode['replica']['status']>['connectedPeers'] =>
       node.replica.status().connectedPeers;
     const waits = new PastWaits(reader);
@@ -71,6 +73,8 @@ export class ProblemFinder {
       waits,
       terms,
       reports,
+      acceptances,
+      acceptanceCalls,
       sessionStartsMs,
       longHolds: longHolds.map(bytesOfText),
     };
@@ -118,6 +122,12 @@ export class ProblemFinder {
     if (awaited === undefined) return null;
     const which = may(queueNeed('read', 'locks', awaited)) ? `the lock ${textOfBytes(awaited)}` : 'another lock';
     return `its process waits for ${which}, so free that one first`;
+  }
+
+  /** Await it before describing these findings: the advice on a setting depends on who else has accepted it. */
+  async prepare(findings: readonly Finding[]): Promise<void> {
+    const settings = findings.filter(({ kind }) => kind === 'setting');
+    await Promise.all(settings.map(({ name }) => fetchAcceptances(this.parts, name)));
   }
 
   *find(): Steps<Findings> {

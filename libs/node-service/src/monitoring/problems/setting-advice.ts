@@ -1,5 +1,6 @@
 // Which settings to take back. A harmless change that came with a bad one must stay.
 import type { Key, Reader, StateReader } from '@latchkey/state-machine';
+import type { Acceptances } from '../../config/readers/acceptances.js';
 import { keysOfView, lastWriteTo } from '../../config/readers/reader-status.js';
 import { namespaceOfPrefix } from '../../config/readers/wire-rollout.js';
 import { fieldAt, isSame, isSecret, parsed, type Value } from '../../config/settings/json-values.js';
@@ -27,6 +28,8 @@ export type Writes = {
   lastRevision: number;
 };
 
+type Known = { readonly state: StateReader; readonly acceptances: Acceptances };
+
 const wordsOf = (text: string): readonly string[] => text.match(/[\w-]+/g) ?? [];
 
 export const keysText = (prefix: string, keys: Iterable<string>): string =>
@@ -46,9 +49,9 @@ export function namedBy<Setting extends { readonly prefix: string; readonly key:
 }
 
 /** Whether a running reader has accepted the present value of one of these keys. */
-function isAccepted(state: StateReader, prefix: string, isMeant: (key: Key) => boolean): boolean {
+function isAccepted({ state, acceptances }: Known, prefix: string, isMeant: (key: Key) => boolean): boolean {
   return [...state.readers.byView(prefix)].some((view) => {
-    const [reader] = [...view.values()]
+    const [reader] = Array.from(view.values(), (each) => acceptances.latest(each))
       .filter(({ revision, rejectedRevision }) => rejectedRevision <= revision)
       .sort((one, other) => other.revision - one.revision);
     if (reader === undefined) return false;
@@ -80,11 +83,12 @@ const hasFields = (value: Value): boolean => value !== null && (isSecret(value) 
  * which, if it would change more than the bad value, or if the reader would still fail.
  */
 export function restoring(
-  state: StateReader,
+  known: Known,
   reader: Reader,
   { prefix, keys, firstRevision, lastRevision }: Writes,
   revision: number,
 ): string | null {
+  const { state } = known;
   const changed = [...keys]
     .flatMap((key) => {
       const versions = state.configHistory.versions(key);
@@ -100,7 +104,7 @@ export function restoring(
   const isEnough = (changes: readonly Change[]): boolean =>
     reader.revision > 0 || coversViolations(reader, prefix, changes);
   if (firstRevision === lastRevision)
-    return isEnough(changed) && !isAccepted(state, prefix, (key) => lastWriteTo(state, key) === lastRevision)
+    return isEnough(changed) && !isAccepted(known, prefix, (key) => lastWriteTo(state, key) === lastRevision)
       ? commandLine('config undo', namespaceOfPrefix(prefix), `--revision ${lastRevision}`)
       : null;
   const [oldest, next] = changed;
@@ -117,7 +121,7 @@ export function restoring(
       : changed.slice(0, (next === undefined && (reader.revision > 0 || keys.size === 1)) || isSeenAlone ? 1 : 0);
   const isHarmful =
     blamed.some(({ isOnce, now }) => !isOnce && hasFields(now)) ||
-    isAccepted(state, prefix, (key) => blamed.some((each) => each.key === key));
+    isAccepted(known, prefix, (key) => blamed.some((each) => each.key === key));
   if (isHarmful || !isEnough(blamed)) return null;
   const commands = blamed.slice(0, MAX_RESTORED_KEYS).map(({ key, first, isOnce }) => {
     const name = `${namespaceOfPrefix(prefix)}/${textOfBytes(key.slice(prefix.length))}`;

@@ -12,6 +12,7 @@ import {
 import { formatDuration } from '@latchkey/text';
 import type { Guard } from '../../auth/principal.js';
 import { lastInstanceOf } from '../../wire/wire-instance.js';
+import type { Acceptances } from '../../config/readers/acceptances.js';
 import { keysOfView, lastWriteTo } from '../../config/readers/reader-status.js';
 import { shownReason } from '../../config/readers/shown-reason.js';
 import { namespaceOfPrefix } from '../../config/readers/wire-rollout.js';
@@ -28,6 +29,7 @@ export type SettingParts = {
   readonly reader: StateReader;
   readonly clock: Clock;
   readonly reports: ClientReports;
+  readonly acceptances: Acceptances;
   /** When each session began, if this node has applied that. */
   readonly sessionStartsMs: ReadonlyMap<LeaseId, number>;
 };
@@ -54,12 +56,14 @@ export function acceptorsOf(state: StateReader, { prefixes, path }: Reader): rea
 
 /** The readers of a namespace that reject its stored settings, or have been behind them for a minute. */
 export function* casesOf(parts: SettingParts, prefix: string): Steps<readonly Case[]> {
-  const { reader: state, clock, sessionStartsMs } = parts;
+  const { reader: state, clock, acceptances, sessionStartsMs } = parts;
   const nowMs = clock.wallTimeMs();
   const cases: Case[] = [];
   for (const view of state.readers.byView(prefix)) {
     // Revision 0 is an instance that is still starting, which may take long in a healthy deploy.
-    const readers = [...view.values()].filter((each) => each.revision > 0 || isRejecting(each));
+    const readers = Array.from(view.values(), (each) => acceptances.latest(each)).filter(
+      (each) => each.revision > 0 || isRejecting(each),
+    );
     if (readers.length === 0) continue;
     const changed = yield* changedKeys(state, readers);
     const byRevision = new Map<number, readonly Writes[]>();
@@ -123,7 +127,7 @@ function* writesSince(state: StateReader, reader: Reader, changed: ChangedKeys):
 }
 
 export function settingFinding(
-  { reader: state, clock }: SettingParts,
+  { reader: state, clock, acceptances }: SettingParts,
   prefix: string,
   cases: readonly Case[],
 ): Finding {
@@ -166,7 +170,7 @@ export function settingFinding(
     details.push(
       `changed since revision ${revision}${isStart ? '' : ', which was accepted'}: ${keysText(prefix, writes.keys)}`,
     );
-    const undo = restoring(state, reader, writes, revision);
+    const undo = restoring({ state, acceptances }, reader, writes, revision);
     if (undo !== null) return { cause, details, command: undo };
     const remedy = 'find the bad one among these settings, and store values that all their readers accept';
     return { cause, details, command: commandLine('config diff', name, `--from ${revision}`), remedy };
