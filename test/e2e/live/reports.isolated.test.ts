@@ -29,24 +29,21 @@ describe('the report of a live object', () => {
     expect(await fleet.states()).toEqual([]);
   });
 
-  it.each([[undefined], [['base', 'app']]])(
-    'costs one request for a write, and none otherwise (layers: %j)',
-    async (layers) => {
-      const fleet = await Fleet.start();
-      const { client, live } = await fleet.add(layers && { layers });
-      await fleet.pass();
-      const sent = sentBy(client);
-      const revision = await fleet.set(5, 'limits-old');
-      await fleet.pass(30_000);
-      // The client's probe of a quiet connection, and its proofs of freshness.
-      expect(sent().filter((op) => op !== 'status')).toEqual(Array(10).fill('leaseInfo'));
-      await fleet.finish(live.sync(revision));
-      await fleet.set(1);
-      expect(sent().filter((op) => op === 'configReport')).toHaveLength(1);
-      expect(await fleet.states()).toEqual(['current']);
-      expect(coreOf(client).sleeps.count).toBe(0);
-    },
-  );
+  it.each([[undefined], [['base', 'app']]])('costs no request of its own (layers: %j)', async (layers) => {
+    const fleet = await Fleet.start();
+    const { client, live } = await fleet.add(layers && { layers });
+    await fleet.pass();
+    const sent = sentBy(client);
+    const revision = await fleet.set(5, 'limits-old');
+    await fleet.pass(30_000);
+    // The client's probe of a quiet connection, and its renewals, which share a frame with its proofs of freshness.
+    expect(sent().filter((op) => op !== 'status' && op !== 'leaseKeepAlive')).toEqual(Array(10).fill('leaseInfo'));
+    await fleet.finish(live.sync(revision));
+    await fleet.set(1);
+    expect(sent().filter((op) => op === 'configReport')).toEqual([]);
+    expect(await fleet.states()).toEqual(['current']);
+    expect(coreOf(client).sleeps.count).toBe(0);
+  });
 
   it('follows a write that a later layer overrides, a deletion, and an object above the path', async () => {
     const fleet = await Fleet.start();

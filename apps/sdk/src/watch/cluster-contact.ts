@@ -106,7 +106,8 @@ export class ClusterContact {
     this.#timer = this.clock.setTimer(TICK_MS, () => {
       this.#arm();
       // Also while no object can use it, for the sake of the renewal that goes with it.
-      if (this.hasLeader && this.#ranAtMs >= this.#confirmsAtMs) this.confirm().catch(() => undefined);
+      const isDue = this.onConfirming !== null && this.hasLeader && this.#ranAtMs >= this.#confirmsAtMs;
+      if (isDue) this.confirm().catch(() => undefined);
       this.#wakeFollowers();
     });
   }
