@@ -9,7 +9,7 @@ export const WAITING_ROUTE = {
 } as const;
 
 /** The fields that no body has. The route for several locks adds `otherNames`. */
-type WireOnly = 'otherNames' | 'traceparent' | 'value' | 'ttlMs' | 'holdId';
+type WireOnly = 'otherNames' | 'traceparent' | 'value' | 'ttlMs' | 'holdId' | 'signsInAgain';
 
 /** Fields that are null count as absent. The compiler demands every field of the body, and of the request. */
 export function acquireRequest(name: string, body: AcquireLockBody): RequestFields<'acquire'> {
