@@ -26,6 +26,8 @@ async function overrun(
   method: (sql: SqlRunner, hang: () => Promise<unknown>) => Promise<unknown>,
 ) {
   const { accounts } = await start();
+  // A new connection could take as long as the hold.
+  await pool.query('SELECT 1');
   const hung = new Gate();
   onTestFinished(hung.open);
   let outcome: Promise<unknown> | undefined;
@@ -53,8 +55,10 @@ describe.each(Object.entries({ TypeORM: inTypeOrm, pg: inPg }))('after maxHoldMs
 });
 
 it('lets a method without a transaction record its failure after maxHoldMs', async () => {
+  const unrelated = await pool.connect();
+  onTestFinished(() => unrelated.release(true));
   await overrun(
-    (call) => call(pool),
+    (call) => Promise.all([call(pool), unrelated.query('BEGIN')]),
     (sql, hang) => hang().then(() => deposit(sql)),
   );
   expect(await balance()).toBe(2);

@@ -113,6 +113,24 @@ it('refuses no waiter that has no connection', async () => {
   expect([counted.length, await balance()]).toEqual([4, 12]);
 });
 
+it("does not take a holder's own transaction for a waiter's", async () => {
+  const { accounts } = await start();
+  const single = database.pool({ max: 1 });
+  const slow = new Gate();
+  onTestFinished(slow.open);
+  const holder = accounts.run(null, async () => {
+    const client = await single.connect();
+    await client.query('BEGIN').then(slow.pass);
+    await client.query('COMMIT');
+    client.release();
+  });
+  await slow.reachedBy(1);
+  const others = Promise.all([accounts.run(null, () => deposit(single)), single.query('SELECT 1')]);
+  await Promise.race([others, delay(2_300)]).finally(slow.open);
+  await Promise.all([holder, others]);
+  expect(await balance()).toBe(1);
+});
+
 it('counts every deposit, in whatever order its callers take the lock and a connection', async () => {
   const { accounts } = await start();
   const calls = [

@@ -18,7 +18,10 @@ type Queue = {
 };
 type Waiter = {
   readonly queues: readonly Queue[];
+  readonly possible: readonly PgTransaction[];
   readonly startedAtMs: number;
+  /** After a refusal, it must still leave the lock's queue. */
+  endedAtMs: number;
   readonly giveUp: (reason: Error) => void;
 };
 type Parked = { readonly transaction: PgTransaction; readonly waiter: Waiter };
@@ -42,7 +45,7 @@ const queues = new Map<string, Queue>();
 /** Those of the pools that had a transaction when a wait began. */
 const watched = new Set<Crowd>();
 const crowdsOfClients = new WeakMap<object, Crowd>();
-const refusedAtMs = new WeakMap<PgTransaction, number>();
+const refused = new WeakMap<PgTransaction, Waiter>();
 let timer: NodeJS.Timeout | undefined;
 
 /** The waiters that have connections of one pool. */
@@ -91,7 +94,7 @@ export class Crowd {
     if (request && parked.length >= half) this.#openSpare(request);
     const stalled = mayRefuse ? parked.filter(({ waiter }) => waiter.queues.some(isStalled)) : [];
     for (const { transaction, waiter } of stalled.slice(Math.floor(half))) {
-      refusedAtMs.set(transaction, performance.now());
+      refused.set(transaction, waiter);
       waiter.giveUp(mustMakeRoom(waiter.queues.map(({ name }) => name)));
     }
   }
@@ -99,14 +102,16 @@ export class Crowd {
   /** The pool's idle transactions that have a waiter, oldest first. */
   #parked(): readonly Parked[] {
     const isEnding = (each: PgTransaction): boolean =>
-      performance.now() - (refusedAtMs.get(each) ?? -Infinity) < ROLLBACK_MS;
+      performance.now() - (refused.get(each)?.endedAtMs ?? -Infinity) < ROLLBACK_MS;
     const newestFirst = [...begunTransactions]
       .filter((each) => each.idleSinceMs < Infinity && crowdsOfClients.get(each.client) === this && !isEnding(each))
       .sort((one, other) => other.idleSinceMs - one.idleSinceMs);
     const unmatched = [...waiters];
     return newestFirst
       .flatMap((transaction) => {
-        const at = unmatched.findIndex(({ startedAtMs }) => startedAtMs >= transaction.idleSinceMs);
+        const at = unmatched.findIndex(
+          ({ startedAtMs, possible }) => startedAtMs >= transaction.idleSinceMs && possible.includes(transaction),
+        );
         return at === -1 ? [] : unmatched.splice(at, 1).map((waiter) => ({ transaction, waiter }));
       })
       .reverse();
@@ -145,9 +150,6 @@ const mustMakeRoom = (names: readonly string[]): LockHeldError =>
     { code: 'LOCK_WAIT_TIMEOUT', details: { name: names[0] } },
   );
 
-/** False if no call can have a connection. */
-export const hasTransactions = (): boolean => begunTransactions.size > 0;
-
 export function noteGranted(names: readonly string[]): void {
   for (const name of names) {
     const queue = queues.get(name);
@@ -157,10 +159,11 @@ export function noteGranted(names: readonly string[]): void {
 
 /**
  * Notes a wait for a lock by a call that may have a connection.
+ * @param possible the transactions that it may be in
  * @param giveUp called if its lock is stuck, and other queries need its connection
  * @returns the function that ends the wait
  */
-export function noteWait(names: readonly string[], giveUp: Waiter['giveUp']): () => void {
+export function noteWait(names: readonly string[], possible: Waiter['possible'], giveUp: Waiter['giveUp']): () => void {
   const startedAtMs = performance.now();
   const own = names.map((name) => {
     const queue = queues.get(name) ?? { name, length: 0, sinceMs: startedAtMs };
@@ -173,15 +176,24 @@ export function noteWait(names: readonly string[], giveUp: Waiter['giveUp']): ()
     for (const queue of own) if (--queue.length === 0) queues.delete(queue.name);
     if (waiters.size === 0) stopWatching();
   };
-  const waiter: Waiter = { queues: own, startedAtMs, giveUp: (reason) => (end(), giveUp(reason)) };
+  const waiter: Waiter = {
+    queues: own,
+    possible,
+    startedAtMs,
+    endedAtMs: Infinity,
+    giveUp: (reason) => (end(), giveUp(reason)),
+  };
   waiters.add(waiter);
-  for (const { client } of begunTransactions) {
+  for (const { client } of possible) {
     const crowd = crowdsOfClients.get(client);
     if (crowd !== undefined) watched.add(crowd);
   }
   timer ??= setInterval(() => watched.forEach((crowd) => crowd.poll()), POLL_MS).unref();
   for (const crowd of watched) crowd.relieve();
-  return end;
+  return () => {
+    waiter.endedAtMs = performance.now();
+    end();
+  };
 }
 
 function stopWatching(): void {

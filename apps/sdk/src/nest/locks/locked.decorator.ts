@@ -12,7 +12,7 @@ import { CHECKED_LATER, FLAG, optional, optionCheck, type Rules } from '../../op
 import { childController } from '../../waiting/races.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
-import { hasTransactions, noteGranted, noteWait } from './crowded-pools.js';
+import { noteGranted, noteWait } from './crowded-pools.js';
 import { isHoldingLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
 import { compileName } from './name-template.js';
@@ -110,7 +110,9 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
       const fence = database && (transactions.runnerOf(database) ?? database);
       const run = (outlast: Outlast, isShared: boolean): Promise<unknown> => {
         const handle = handleOf(runtime.client, names, isShared ? { ...options, reentrant: true } : options, fence);
-        const running = runOrMakeRoom(handle, list, acquire, (held) => outlast(held.lock, () => work(held)));
+        const running = runOrMakeRoom(handle, { names: list, transactions }, acquire, (held) =>
+          outlast(held.lock, () => work(held)),
+        );
         return runtime.work.track(label, running).catch((error: unknown) => {
           throw hasRun ? error : namingLock(error, runtime, handle);
         });
@@ -178,13 +180,13 @@ function callMethod(proceed: Parameters<Around>[0]['proceed'], held: FencedConte
 /** `handle.run`, except that a caller which waits with a connection gives up if its pool needs that. */
 function runOrMakeRoom(
   handle: Pick<LockHandle, 'run'>,
-  names: readonly string[],
+  { names, transactions: { possible } }: { names: readonly string[]; transactions: CallTransactions },
   options: AcquireOptions,
   work: (held: FencedContext) => Promise<unknown>,
 ): Promise<unknown> {
-  if (!hasTransactions()) return handle.run((held) => (noteGranted(names), work(held)), options);
+  if (possible.length === 0) return handle.run((held) => (noteGranted(names), work(held)), options);
   const stop = options.signal === undefined ? new AbortController() : childController(options.signal);
-  const endWait = noteWait(names, (reason) => stop.abort(reason));
+  const endWait = noteWait(names, possible, (reason) => stop.abort(reason));
   return handle
     .run((held) => (endWait(), noteGranted(names), work(held)), { ...options, signal: stop.signal })
     .finally(() => (endWait(), stop.abort(null)));

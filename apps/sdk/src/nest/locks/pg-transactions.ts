@@ -1,7 +1,7 @@
 // Follows the transactions of `pg` clients. A pool's client serves another caller next, so the client alone identifies none.
 import { EventEmitter } from 'node:events';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
-import { chainStore } from '../../locks/call-chain.js';
+import { chainStore, enclosingFrames } from '../../locks/call-chain.js';
 
 /** The statements of one client until it is next idle. */
 export type PgTransaction = {
@@ -13,7 +13,8 @@ export type PgTransaction = {
   idleSinceMs: number;
   /** Whether its last statement is a cursor or a stream, which runs only as fast as it is read. */
   isStreaming: boolean;
-  readonly startedAtMs: number;
+  /** The hold in which it was begun. Only calls within that can be in it. */
+  holder?: object | undefined;
 };
 
 const current = new WeakMap<SqlRunner, PgTransaction>();
@@ -35,7 +36,6 @@ export function transactionOf(client: SqlRunner): PgTransaction | undefined {
     hasEnded: false,
     idleSinceMs: Infinity,
     isStreaming: false,
-    startedAtMs: performance.now(),
   };
   const end = (): void => {
     Object.assign(transaction, { isOpen: false, hasEnded: true });
@@ -56,8 +56,15 @@ export function transactionOf(client: SqlRunner): PgTransaction | undefined {
 /** Marks the rest of the function that sends BEGIN. Nothing encloses that function, so `run` is of no use. */
 export function noteBegin(client: SqlRunner): void {
   const transaction = transactionOf(client);
-  if (transaction !== undefined) unended.add(transaction);
+  const holder = enclosingFrames().findLast(({ entry }) => entry !== null);
+  if (transaction !== undefined) unended.add(Object.assign(transaction, { holder }));
   begun.enterWith(transaction);
+}
+
+/** The transactions that the caller may be in, because a closure hides which: those that no other holder has begun. */
+export function possibleTransactions(): readonly PgTransaction[] {
+  const frames: readonly object[] = enclosingFrames();
+  return [...unended].filter(({ holder }) => holder === undefined || frames.includes(holder));
 }
 
 export function noteBusy(client: SqlRunner, isStream: boolean): void {

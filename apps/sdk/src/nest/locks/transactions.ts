@@ -8,7 +8,7 @@ import { chainStore, enclosingFrames } from '../../locks/call-chain.js';
 import { hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
 import { Enclosure } from './enclosure.js';
-import { begunTransactions, inheritedClient, transactionOf, type PgTransaction } from './pg-transactions.js';
+import { inheritedClient, possibleTransactions, transactionOf, type PgTransaction } from './pg-transactions.js';
 import type { TransactionSource } from './transaction-source.js';
 
 type DataSource = { readonly subscribers: object[]; readonly manager?: unknown };
@@ -47,6 +47,7 @@ export class CallTransactions {
   /** Where the call has checked a fence. */
   readonly #fenced = new Set<QueryRunner | PgTransaction>();
   state: 'waiting' | 'running' | 'ended' = 'waiting';
+  readonly possible: readonly PgTransaction[] = possibleTransactions();
   #runningSinceMs = Infinity;
   /** Why the method, which still runs, may send no more statements. */
   refusal: { readonly error: unknown } | undefined;
@@ -104,8 +105,8 @@ export class CallTransactions {
   #abandon(error: unknown): void {
     // A transaction in a closure shows only in that nobody else has used it meanwhile.
     const mayBeCallers = (each: PgTransaction): boolean =>
-      (this.#used.has(each) ? each.startedAtMs : each.idleSinceMs) <= this.#runningSinceMs;
-    if ([...begunTransactions].some(mayBeCallers)) this.refusal = { error };
+      each.isOpen && (this.#used.has(each) || each.idleSinceMs <= this.#runningSinceMs);
+    if (this.possible.some(mayBeCallers)) this.refusal = { error };
     for (const { client, isOpen, isStreaming } of this.#used) {
       if (!isOpen) continue;
       // A rollback would wait behind the stream.
