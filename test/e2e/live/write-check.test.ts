@@ -278,6 +278,14 @@ it.each([
   expect((await fleet.finish(config.import(text, { format, force: true }))).changes).toHaveLength(1);
 });
 
+it('does not compare a new object in a list with one of another kind', async () => {
+  const fleet = await Fleet.start();
+  const first = 'rules:\n- { field: beta, equals: true }';
+  await fleet.finish(fleet.config.import(first, { format: 'yaml' }));
+  const longer = fleet.config.import(`${first}\n- { field: country, equals: "NO" }`, { format: 'yaml' });
+  expect((await fleet.finish(longer)).changes).toHaveLength(1);
+});
+
 it('refuses altered text in a field, and takes another word for a boolean', async () => {
   const fleet = await Fleet.start();
   await fleet.set({ tls: { on: true }, v: '1.9.2' }, 'db');

@@ -20,7 +20,9 @@ export async function reportRejection(
 ): Promise<void> {
   if (isForced && !process.stdout.isTTY) return;
   const wait = async (): Promise<void> => {
-    if (!isForced && (await config.status({ ask: false })).instances.every(({ reason }) => reason === null)) return;
+    // Only a shortcut, so its failure must not hide a rejection.
+    const status = isForced ? null : await config.status({ ask: false }).catch(() => null);
+    if (status?.instances.every(({ reason }) => reason === null) === true) return;
     await config.waitForInstances(revision, { timeoutMs: MOMENT_MS, signal: AbortSignal.timeout(MOMENT_MS) });
   };
   const error: unknown = await wait().catch((thrown: unknown) => thrown);

@@ -135,11 +135,13 @@ export function readConfigFile(
   };
 }
 
-/** Finds the stored value at a path, also within a list or an object. A new item of a list is compared with the last one. */
+/** Finds the stored value at a path, also within a list or an object. A new item of a list is compared with the last one, unless that is an object. */
 function heldValues(current: Settings, storedAt: (key: string) => unknown): (path: readonly string[]) => unknown {
   let last: { readonly key: string; readonly value: unknown } | undefined;
-  const memberOf = (value: unknown, name: string): unknown =>
-    Array.isArray(value) ? (value[Number(name)] ?? value.at(-1)) : isTree(value) ? value[name] : undefined;
+  const memberOf = (value: unknown, name: string): unknown => {
+    if (!Array.isArray(value)) return isTree(value) ? value[name] : undefined;
+    return value[Number(name)] ?? (isTree(value.at(-1)) ? undefined : value.at(-1));
+  };
   return (path) => {
     const end = path.findLastIndex((_, at) => current.has(path.slice(0, at + 1).join('/'))) + 1;
     if (end === 0) return undefined;

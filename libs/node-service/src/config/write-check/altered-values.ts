@@ -64,8 +64,13 @@ function problemOf(path: string, value: unknown, held: unknown, depth: number = 
     return problem === null ? undefined : `${path}: ${value} ${problem}`;
   }
   if (depth === MAX_DEPTH) return undefined;
-  if (Array.isArray(value) && Array.isArray(held))
-    return value.map((item, at) => problemOf(`${path}/${at}`, item, held[at] ?? held.at(-1), depth + 1)).find(Boolean);
+  if (Array.isArray(value) && Array.isArray(held)) {
+    // The objects of a list may be of several kinds, and one that is added or removed shifts the others.
+    const rivals = value.length === held.length ? held : held.filter((item) => !isFolder(item));
+    return value
+      .map((item, at) => problemOf(`${path}/${at}`, item, rivals[at] ?? rivals.at(-1), depth + 1))
+      .find(Boolean);
+  }
   if (!isFolder(value) || !isFolder(held)) return undefined;
   return Object.keys(value)
     .map((name) => problemOf(`${path}/${name}`, value[name], fieldOf(held, name), depth + 1))
