@@ -171,7 +171,8 @@ describe('a second call in one transaction', () => {
     await eightTimes(() =>
       inPg((sql) => {
         const given = opaque();
-        return Promise.all([1, 2].map(() => accounts.run(given, () => deposit(sql))));
+        const savepoint = { ...opaque(), parentTransaction: given };
+        return Promise.all([given, savepoint].map((each) => accounts.run(each, () => deposit(sql))));
       }),
     );
     expect(await balance()).toBe(16);

@@ -2,6 +2,7 @@
 // `@Locked` calls that keep a connection while they wait.
 import { setTimeout as delay } from 'node:timers/promises';
 import fc from 'fast-check';
+import type { Pool } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { SqlRunner } from '@latchkey/sdk';
 import { Gate } from '../../../apps/sdk/src/nest/test-support/replicas.js';
@@ -113,21 +114,25 @@ it('refuses no waiter that has no connection', async () => {
   expect([counted.length, await balance()]).toEqual([4, 12]);
 });
 
-it("does not take a holder's own transaction for a waiter's", async () => {
+it("takes neither a holder's transaction nor an older one for a waiter's", async () => {
   const { accounts } = await start();
-  const single = database.pool({ max: 1 });
   const slow = new Gate();
   onTestFinished(slow.open);
-  const holder = accounts.run(null, async () => {
+  const pools = [database.pool({ max: 1 }), database.pool({ max: 1 })] as const;
+  const occupy = async (single: Pool) => {
     const client = await single.connect();
     await client.query('BEGIN').then(slow.pass);
     await client.query('COMMIT');
     client.release();
-  });
+  };
+  const unrelated = occupy(pools[0]);
   await slow.reachedBy(1);
-  const others = Promise.all([accounts.run(null, () => deposit(single)), single.query('SELECT 1')]);
+  await delay(100);
+  const holder = accounts.run(null, () => occupy(pools[1]));
+  await slow.reachedBy(2);
+  const others = Promise.all([accounts.run(null, () => deposit(pool)), ...pools.map((each) => each.query('SELECT 1'))]);
   await Promise.race([others, delay(2_300)]).finally(slow.open);
-  await Promise.all([holder, others]);
+  await Promise.all([unrelated, holder, others]);
   expect(await balance()).toBe(1);
 });
 

@@ -63,7 +63,10 @@ export function isOpaqueTransaction(value: Record<string, unknown>): boolean {
 }
 
 /** A proxy may stand for the transaction of whoever uses it, so calls that get the same proxy must not share a lock. Prisma 7 tells which it is. */
-export const identityOf = (transaction: object): object =>
-  types.isProxy(transaction)
-    ? Object(Reflect.get(transaction, Symbol.for('prisma.client.transaction.scope_context')))
-    : transaction;
+export function identityOf(transaction: object): object {
+  if (types.isProxy(transaction))
+    return Object(Reflect.get(transaction, Symbol.for('prisma.client.transaction.scope_context')));
+  // Knex gives each savepoint an object of its own.
+  const { parentTransaction } = Object(transaction);
+  return parentTransaction === undefined ? transaction : identityOf(parentTransaction);
+}

@@ -33,6 +33,8 @@ type Request = {
 
 /** How long a lock may serve no call of this process before its waiters must make room. */
 const MAX_STALL_MS = 2_000;
+/** Between the last statement of a transaction in a closure, and the call that waits in it. */
+const MAX_PAUSE_MS = 50;
 const POLL_MS = 100;
 /** A busy pool often has a short queue, which is no reason to refuse a waiter. */
 const MIN_QUEUED_POLLS = 5;
@@ -149,6 +151,10 @@ const mustMakeRoom = (names: readonly string[]): LockHeldError =>
     `lock ${names.map((name) => JSON.stringify(name)).join(' or ')} is busy, and transactions that wait for locks have taken over half of their pool, which other queries need. Take the lock before the transaction begins`,
     { code: 'LOCK_WAIT_TIMEOUT', details: { name: names[0] } },
   );
+
+/** Of the transactions that a call may be in, those that have just had an answer. An older one is more likely another caller's. */
+export const justUsed = (possible: readonly PgTransaction[]): readonly PgTransaction[] =>
+  possible.filter(({ idleSinceMs }) => performance.now() - idleSinceMs < MAX_PAUSE_MS);
 
 export function noteGranted(names: readonly string[]): void {
   for (const name of names) {

@@ -12,7 +12,7 @@ import { CHECKED_LATER, FLAG, optional, optionCheck, type Rules } from '../../op
 import { childController } from '../../waiting/races.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
 import { isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
-import { noteGranted, noteWait } from './crowded-pools.js';
+import { justUsed, noteGranted, noteWait } from './crowded-pools.js';
 import { isHoldingLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
 import { compileName } from './name-template.js';
@@ -105,12 +105,14 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
       const names = namesOf(args);
       const list = [names].flat();
       const transactions = new CallTransactions(runtime.transactionSources, args);
+      const outer = outerEnclosure(wrapper);
+      const possible = outer || transactions.isShown ? transactions.possible : justUsed(transactions.possible);
       const database = fenceOf(runtime, options, label);
       // A second connection would wait for the caller's rows, or for a pool that the waiting callers have emptied.
       const fence = database && (transactions.runnerOf(database) ?? database);
       const run = (outlast: Outlast, isShared: boolean): Promise<unknown> => {
         const handle = handleOf(runtime.client, names, isShared ? { ...options, reentrant: true } : options, fence);
-        const running = runOrMakeRoom(handle, { names: list, transactions }, acquire, (held) =>
+        const running = runOrMakeRoom(handle, { names: list, possible }, acquire, (held) =>
           outlast(held.lock, () => work(held)),
         );
         return runtime.work.track(label, running).catch((error: unknown) => {
@@ -127,7 +129,7 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
               waitMs,
               isReentrant: options.reentrant === true,
               transactions,
-              outer: outerEnclosure(wrapper),
+              outer,
             },
             run,
           ));
@@ -180,7 +182,7 @@ function callMethod(proceed: Parameters<Around>[0]['proceed'], held: FencedConte
 /** `handle.run`, except that a caller which waits with a connection gives up if its pool needs that. */
 function runOrMakeRoom(
   handle: Pick<LockHandle, 'run'>,
-  { names, transactions: { possible } }: { names: readonly string[]; transactions: CallTransactions },
+  { names, possible }: { names: readonly string[]; possible: CallTransactions['possible'] },
   options: AcquireOptions,
   work: (held: FencedContext) => Promise<unknown>,
 ): Promise<unknown> {

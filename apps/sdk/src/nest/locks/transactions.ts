@@ -72,6 +72,11 @@ export class CallTransactions {
     return client === undefined ? [] : [enclosureOfClient(client)];
   }
 
+  /** Whether its arguments or its async context show a transaction. */
+  get isShown(): boolean {
+    return this.#runners.size + this.#clients.size + this.#opaque.size > 0 || inheritedClient() !== undefined;
+  }
+
   /** The caller's transaction on this database. */
   runnerOf(database: unknown): SqlRunner | undefined {
     return [...this.#runners].find((runner) => isActive(runner) && dataSourceOf(runner) === database);
