@@ -22,7 +22,7 @@ export const FIXES_0_4 = [
     id: 'apply-observable-ignored',
     breaks: 'a value counts as applied before its hook has run',
     file: 'apps/sdk/src/config/live/hook-results.ts',
-    find: 'emittedBy(each, limitMs, true)',
+    find: 'emittedBy(each, limitMs, true, subject)',
     replace: 'each',
     tests: ['apps/sdk/src/config/live/hook-results.isolated.test.ts', '--testNamePattern=waits for the Observables'],
     undoes: { release: '0.4.0', fix: 'the Observables of hooks are awaited' },

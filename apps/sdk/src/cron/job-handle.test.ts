@@ -104,6 +104,15 @@ describe('a requested run', () => {
     expect([new Set(fleet.starts), await fleet.shown()]).toEqual([new Set(['01T03:00']), 'ok: -']);
   });
 
+  it('rejects with the error of an async onProgress, which would otherwise end the process', async () => {
+    await fleet.add();
+    await night(1, 'no paper');
+    const result = fleet.controls.run({ onProgress: () => Promise.reject(new Error('no log')) }).catch(String);
+    await fleet.pass();
+    await fleet.finish();
+    expect(await result).toBe('Error: no log');
+  });
+
   it("of an earlier date neither resolves nor repeats last night's", async () => {
     await fleet.add();
     await night(1);

@@ -20,6 +20,13 @@ it('gives waiting and later callers the result of one long run', async () => {
   expect(onSkip.mock.calls).toMatchObject([[{ instance: { pid: process.pid }, expiresAt: null }]]);
 });
 
+it('rejects with the error of an async onSkip, which would otherwise end the process', async () => {
+  const { a, b } = await start();
+  await a.runOnce('m', () => 'a');
+  const onSkip = (): Promise<void> => Promise.reject(new Error('no log'));
+  await expect(b.runOnce('m', () => 'b', { onSkip })).rejects.toThrow('no log');
+});
+
 it('records nothing for a throw, a lost session or a lock that was taken away', async () => {
   const { cluster, a, b } = await start();
   await expect(a.runOnce('m', () => Promise.reject(new Error('no database')))).rejects.toThrow('no database');

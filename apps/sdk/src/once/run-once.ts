@@ -51,11 +51,12 @@ export type RunOnceOptions = {
   readonly waitMs?: number | undefined;
   /** Cancels that wait, and the wait for room if the cluster is at its quota after the run. It does not stop a function that has begun. */
   readonly signal?: AbortSignal | undefined;
-  /** Called in place of the function when a success is already recorded. */
-  readonly onSkip?: ((run: RecordedRun) => void) | undefined;
+  /** Called in place of the function when a success is already recorded. A promise that it returns is awaited. */
+  readonly onSkip?: ((run: RecordedRun) => unknown) | undefined;
 };
 
 type Work = (context: RunOnceContext) => unknown;
+type Outcome = { readonly result?: unknown; readonly skipped?: RecordedRun };
 
 const checkOptions = optionCheck<RunOnceOptions>(
   'runOnce',
@@ -82,10 +83,13 @@ export class OnceRunner {
   async run(name: string, work: Work, options: RunOnceOptions): Promise<unknown> {
     checkOptions(options);
     checkArguments(name, work, options);
-    return (await this.#recordOf(name, work, options)).result;
+    const { result, skipped } = await this.#outcomeOf(name, work, options);
+    // Outside the lock, so that a slow callback delays no other caller.
+    if (skipped !== undefined) await options.onSkip?.(skipped);
+    return result;
   }
 
-  async #recordOf(name: string, work: Work, options: RunOnceOptions): Promise<OnceRecord> {
+  async #outcomeOf(name: string, work: Work, options: RunOnceOptions): Promise<Outcome> {
     const { core, kv } = this;
     const { key } = jobResources('once', name);
     const { waitMs, signal, forMs = null } = options;
@@ -96,7 +100,7 @@ export class OnceRunner {
     await checkJobAccess(core, 'once', name);
     const stored = await kv.get(key);
     if (stored !== null && expiryMs(stored, forMs) === Infinity) return skip(stored, options);
-    const runLocked = async (held: LockContext): Promise<OnceRecord | null> => {
+    const runLocked = async (held: LockContext): Promise<Outcome | null> => {
       const entry = ownEntry();
       if (entry === undefined) return null;
       HELD_BY_JOBS.add(entry);
@@ -204,13 +208,12 @@ function withPreface(error: LatchkeyError, preface: string, details: object): La
 const expiryMs = (stored: KvEntry, forMs: number | null): number =>
   stored.updatedAt.getTime() + Math.min(forMs ?? Infinity, readOnceRecord(stored).forMs ?? Infinity);
 
-function skip(stored: KvEntry, { forMs, onSkip }: RunOnceOptions): OnceRecord {
-  const record = readOnceRecord(stored);
+function skip(stored: KvEntry, { forMs }: RunOnceOptions): Outcome {
+  const { result, instance, resultError } = readOnceRecord(stored);
   const untilMs = expiryMs(stored, forMs ?? null);
   const expiresAt = untilMs === Infinity ? null : new Date(untilMs);
-  const { instance, resultError } = record;
-  onSkip?.({ instance, succeededAt: stored.updatedAt, expiresAt, ...(resultError !== undefined && { resultError }) });
-  return record;
+  const run = { instance, succeededAt: stored.updatedAt, expiresAt };
+  return { result, skipped: { ...run, ...(resultError !== undefined && { resultError }) } };
 }
 
 function checkArguments(name: string, work: Work, options: RunOnceOptions): void {

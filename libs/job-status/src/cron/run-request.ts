@@ -27,9 +27,9 @@ export type RunJobOptions = ControlOptions & {
   readonly ifNeeded?: boolean | undefined;
   /** Ends the wait, and withdraws the request if its run has not started. It does not stop a run. */
   readonly signal?: AbortSignal | undefined;
-  /** Called when the request has to wait for another run, and each time that its own run is seen to start. */
+  /** Called when the request has to wait for another run, and each time that its own run is seen to start. A promise that it returns is awaited. */
   readonly onProgress?:
-    | ((progress: { readonly stage: 'waiting' | 'running'; readonly run: JobRun }) => void)
+    | ((progress: { readonly stage: 'waiting' | 'running'; readonly run: JobRun }) => unknown)
     | undefined;
 };
 
@@ -147,7 +147,7 @@ async function follow(store: ControlStore, pending: Pending, { signal, onProgres
     const isWaiting = view.request?.id === id;
     const run = own ?? (isWaiting ? running[0] : undefined);
     if (run !== undefined && run.fencingToken !== reportedToken)
-      onProgress?.({ stage: run === own ? 'running' : 'waiting', run });
+      await onProgress?.({ stage: run === own ? 'running' : 'waiting', run });
     reportedToken = run?.fencingToken ?? reportedToken;
     const isBlocked = isStuck(ledger, store.nowMs());
     idleMs = running.length > 0 ? 0 : idleMs + pollMs;

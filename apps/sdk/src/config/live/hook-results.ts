@@ -39,22 +39,27 @@ export function refuseGeneratorFunction(hook: unknown, subject: string = 'it'): 
  * Waits for the work that an `apply` hook has returned. An arrow function also returns what it merely assigns, so this does not insist
  * on the end of a stream, or of a list's promises, which may be workers.
  */
-export async function appliedBy(returned: unknown, limitMs: number): Promise<void> {
+export async function appliedBy(returned: unknown, limitMs: number, subject: string = 'an apply hook'): Promise<void> {
   const result = await returned;
   if (Array.isArray(result) && result.some(types.isPromise))
     warnOnce(
       'LATCHKEY_HOOK_RESULT',
-      'an apply hook returned a list of promises, which are not awaited; return Promise.all of them',
+      `${subject} returned a list of promises, which are not awaited; return Promise.all of them`,
     );
   const work = [result]
     .flat()
     .filter(isObservable)
     .filter((each) => !isState(each));
-  await Promise.all(work.map((each) => emittedBy(each, limitMs, true)));
+  await Promise.all(work.map((each) => emittedBy(each, limitMs, true, subject)));
 }
 
 /** @param mayBeStream a Subject, or an Observable that has given values, need not complete */
-function emittedBy(observable: Observable, limitMs: number, mayBeStream: boolean): Promise<readonly unknown[]> {
+function emittedBy(
+  observable: Observable,
+  limitMs: number,
+  mayBeStream: boolean,
+  subject: string = 'a hook',
+): Promise<readonly unknown[]> {
   const timers: NodeJS.Timeout[] = [];
   const after = (delayMs: number, act: () => void): void =>
     void timers.push(setTimeout(act, Math.min(delayMs, MAX_TIMER_MS)).unref());
@@ -67,7 +72,7 @@ function emittedBy(observable: Observable, limitMs: number, mayBeStream: boolean
       subscription?.unsubscribe?.();
       warnOnce(
         'LATCHKEY_HOOK_RESULT',
-        'an apply hook returned an Observable that does not complete, which delays each value; return nothing, or make it complete',
+        `${subject} returned an Observable that does not complete, which delays each value; return nothing, or make it complete`,
       );
       resolve(values);
     });

@@ -169,7 +169,7 @@ it('starts a method once although a microservice calls every hook twice', async 
   expect(calls).toHaveBeenCalledOnce();
 });
 
-it('logs a change handler that returns an Observable', async () => {
+it('runs the Observable that a change handler returns, and logs its error', async () => {
   class Cache {
     @OnConfigChange('shop') changed() {
       return throwError(() => new Error('no room'));
@@ -177,7 +177,7 @@ it('logs a change handler that returns an Observable', async () => {
   }
   await startReplica({ providers: [Cache] });
   await (await cluster.connect()).config('shop').set('a', 1);
-  await eventually(() => expect(logged).toEqual([expect.stringContaining('Cache.changed returned an Observable')]));
+  await eventually(() => expect(logged).toEqual([expect.stringMatching(/Cache.changed failed.*no room/s)]));
 });
 
 describe('a bootstrap hook that waits for leader work', () => {

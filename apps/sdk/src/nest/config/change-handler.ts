@@ -1,6 +1,7 @@
 import type { ConfigChange } from '../../config/config-watch.js';
 import type { LayeredChange } from '../../config/layers/layered-config.js';
-import { isObservable } from '../../waiting/lazy-results.js';
+import { appliedBy } from '../../config/live/hook-results.js';
+import { DEFAULT_HOOK_TIMEOUT_MS } from '../../config/live/hooks.js';
 import { isWithin } from '../../config/live/settings-object.js';
 import { RETRY_DELAY_MS } from '../../waiting/backoff.js';
 import { sleep } from '../../waiting/sleeps.js';
@@ -49,8 +50,7 @@ export class ChangeHandler implements Task {
       await untilAborted(this.#syncLiveConfigs(next.value), stopping);
       if (stopping.aborted) return;
       try {
-        if (isObservable(await this.handler.call(next.value)))
-          this.host.warnOnce(`${this.label} returned an Observable, which is not subscribed to; return a promise`);
+        await appliedBy(this.handler.call(next.value), DEFAULT_HOOK_TIMEOUT_MS, this.label);
       } catch (error) {
         logFailure(`${this.label} failed`, error);
       }
