@@ -13,7 +13,7 @@ export function assertUtf8Arguments(argv: readonly string[]): void {
 /** `$(cat file)` keeps the byte order mark and the CR of a file from Windows. They are invisible in a name or behind a mask. */
 export function assertCleanOperands(command: Command): void {
   const childIndex = command.registeredArguments.findIndex((each) => each.variadic && each.name() === 'command');
-  const at = command.args.findIndex((word) => /^\ufeff|^[^\n]*\r$/.test(word));
+  const at = command.args.findIndex((word) => /^\ufeff|^[^\n]*\r(?:\n\r)*$/.test(word));
   if (at === -1 || (childIndex !== -1 && at >= childIndex)) return;
   const name = (command.registeredArguments[at] ?? command.registeredArguments.at(-1))?.name();
   throw usageError(

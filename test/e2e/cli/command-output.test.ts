@@ -56,7 +56,7 @@ describe('CLI output', () => {
     expect(await shell(`${LATCHKEY} kv put latin "$(printf 'caf\\351')"`)).toContain('argument 4 is not valid UTF-8');
   });
 
-  it("refuses what a file from Windows leaves in an argument, unless it is encoded or the program's", async () => {
+  it("refuses a mark or CR in an argument, unless it is encoded or the program's", { tags: ['linux'] }, async () => {
     const [cr, mark] = [`"$(printf 'pw\\r')"`, `"$(printf '\\357\\273\\277pw')"`];
     expect(await shell(`${LATCHKEY} config set windows/password --secret ${cr}`)).toContain('<value> begins with');
     expect(await shell(`${LATCHKEY} kv put ${mark} 1`)).toContain('<key> begins with a byte order mark');

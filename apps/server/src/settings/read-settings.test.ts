@@ -145,3 +145,7 @@ describe('a secret in a file', () => {
     expect(refusal({ ...MEMORY, ...both })).toContain('LATCHKEY_PEER_SECRET: is given twice');
   });
 });
+
+it('refuses a data directory with the line end of a file from Windows', () => {
+  expect(refusal({ LATCHKEY_DATA_DIR: 'data\r' })).toContain('LATCHKEY_DATA_DIR: ends with a carriage return');
+});

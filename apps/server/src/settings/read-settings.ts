@@ -151,6 +151,9 @@ function valueOf(variables: Variables, name: VariableName): string | undefined {
   const file = SECRET_VARIABLES.includes(name) ? variables[`${name}_FILE`] : undefined;
   if (direct !== undefined && direct !== '') {
     if (file !== undefined && file !== '') throw new SettingsError(name, `is given twice, also as ${name}_FILE`);
+    // Another directory would start empty.
+    if (name === 'LATCHKEY_DATA_DIR' && direct.endsWith('\r'))
+      throw new SettingsError(name, 'ends with a carriage return; save the file that sets it with LF line ends');
     return direct;
   }
   if (file === undefined || file === '') return undefined;

@@ -30,7 +30,7 @@ export async function readSecret(): Promise<string> {
 /** Drops the line end after a single line. Text of several lines, such as a PEM key, keeps its last one. */
 function decode(bytes: Buffer): string {
   try {
-    return decodeText(bytes).replace(/^([^\r\n]*)\r?\n$/, '$1');
+    return decodeText(bytes).replace(/^([^\r\n]*)\r*\n$/, '$1');
   } catch (error) {
     if (!(error instanceof NotText)) throw error;
     throw usageError('the secret is not UTF-8 text; convert it, or encode binary data as base64');
