@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { buildsCommand } from './builds/builds-command.js';
 import { compareCommand } from './comparison/compare-command.js';
 import { systemCommand } from './comparison/system-command.js';
+import { featuresCommand } from './features/features-command.js';
 import { instructionsCommand } from './instructions/instructions-command.js';
 import { publishCommand } from './publish/publish-command.js';
 import { scrapeCommand } from './scrape/scrape-command.js';
@@ -15,6 +16,7 @@ await new Command('bench')
   .addCommand(compareCommand().showHelpAfterError(HINT), { isDefault: true })
   .addCommand(publishCommand())
   .addCommand(buildsCommand())
+  .addCommand(featuresCommand())
   .addCommand(startCommand())
   .addCommand(scrapeCommand())
   .addCommand(instructionsCommand())
