@@ -56,11 +56,17 @@ for (const [name, node, tags] of [
       .then((latchkey) => latchkey.lock('a').run(() => {}).then(() => latchkey.close()))`;
     const clients = [
       start(node, [builtFile(BUILT_CLI), 'kv', 'put', 'a', 'b'], { ...covered('cli'), LATCHKEY_ENDPOINTS: url }),
+      start(node, [builtFile(BUILT_CLI), 'status'], { ...covered('http'), LATCHKEY_ENDPOINTS: url }),
       start(node, ['--eval', script, builtFile('sdk-package/dist/index.js')], covered('sdk')),
     ];
     for (const client of clients) expect(await client.ended).toMatchObject({ code: 0, stderr: '' });
     expect(await server.stop()).toBe(0);
-    for (const [program, maxBytes] of Object.entries({ node: 6.9 * MB, cli: 1.6 * MB, sdk: 1.2 * MB })) {
+    for (const [program, maxBytes] of Object.entries({
+      node: 6.9 * MB,
+      cli: 1.6 * MB,
+      http: 1.6 * MB,
+      sdk: 1.2 * MB,
+    })) {
       const { urls, bytes } = loaded(join(folder, program));
       expect(urls).toContain('node:http');
       expect

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { fetchWithCredentials } from '../../../apps/cli/src/client/fetch-with-credentials.js';
+import { fetchWithCredentials, type Fetched } from '../../../apps/cli/src/client/fetch-with-credentials.js';
 import { TestAuthority, tlsVariables } from '../../support/certificates.js';
 import { runCli } from '../../support/cli.js';
 import { runDoctor } from '../../support/doctor.js';
@@ -52,7 +52,7 @@ describe('a secured cluster, with a token that grants nothing', () => {
   let cluster: ServerCluster;
   let url: string;
   let token: string;
-  const get = (path: string, credentials: { token?: string } = {}): Promise<Response> =>
+  const get = (path: string, credentials: { token?: string } = {}): Promise<Fetched> =>
     fetchWithCredentials(
       url + path,
       { ...credentials, tls: { ca: authority.ca } },

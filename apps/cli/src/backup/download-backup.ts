@@ -2,7 +2,7 @@ import { open, type FileHandle } from 'node:fs/promises';
 import type { ErrorBody } from '@latchkey/contracts';
 import type { Credentials } from '@latchkey/sdk-core';
 import { CliError, failure, messageOf } from '../cli-error.js';
-import { describeFailure, fetchWithCredentials } from '../client/fetch-with-credentials.js';
+import { describeFailure, fetchWithCredentials, type Fetched } from '../client/fetch-with-credentials.js';
 import { responsiveEndpoints } from '../client/responsive-endpoints.js';
 import { ServiceError } from '../client/service-error.js';
 import { createBackupFile, sizeText, type CheckedBackup, type NewBackupFile } from './backup-file.js';
@@ -67,7 +67,7 @@ async function fetchFrom(
     const response = await fetchWithCredentials(`${endpoint}${PATH}`, credentials, {
       signal: AbortSignal.any([signal, pause.signal]),
     });
-    if (!response.ok || response.body === null) throw await refusalOf(endpoint, response);
+    if (!response.ok) throw await refusalOf(endpoint, response);
     await writeFile(partial, response.body, (byteCount) => {
       timer.refresh();
       progress?.('downloading', sizeText(byteCount));
@@ -117,7 +117,7 @@ async function writeAll(handle: FileHandle, chunk: Uint8Array, path: string): Pr
   }
 }
 
-async function refusalOf(endpoint: string, response: Response): Promise<ServiceError> {
+async function refusalOf(endpoint: string, response: Fetched): Promise<ServiceError> {
   const answer: unknown = await response.json().catch(() => null);
   if (typeof answer === 'object' && answer !== null && 'code' in answer) {
     // The node's own error body; a proxy's would lack the code.

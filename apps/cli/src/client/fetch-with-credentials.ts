@@ -1,5 +1,6 @@
-import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import { json, text } from 'node:stream/consumers';
 import { ConnectSteps } from '@latchkey/network';
 import { hangUpHint, tlsFailure, type Credentials } from '@latchkey/sdk-core';
 import { messageOf } from '../cli-error.js';
@@ -15,7 +16,16 @@ export type FetchOptions = {
   readonly onSteps?: (steps: ConnectSteps) => void;
 };
 
-const STATUSES_WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
+/** The global `Response` would load Undici, which takes longer than most commands' requests. */
+export type Fetched = {
+  readonly status: number;
+  readonly ok: boolean;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: AsyncIterable<Uint8Array>;
+  readonly text: () => Promise<string>;
+  readonly json: () => Promise<unknown>;
+};
+
 const MAX_REDIRECTS = 20;
 
 /**
@@ -26,17 +36,15 @@ export async function fetchWithCredentials(
   url: string,
   credentials: Credentials,
   options: FetchOptions,
-): Promise<Response> {
+): Promise<Fetched> {
   let target = new URL(url);
   const { origin } = target;
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
     const response = await send(target, target.origin === origin ? credentials : {}, options);
     const { statusCode: status = 0, headers } = response;
     if (headers.location === undefined || !keepsMethod(status, options.method ?? 'GET')) {
-      const init = { status, headers: Object.entries(headers).map(([name, value]) => [name, String(value)]) };
-      if (!STATUSES_WITHOUT_BODY.has(status)) return new Response(response, init);
-      response.resume();
-      return new Response(null, init);
+      const ok = status >= 200 && status < 300;
+      return { status, ok, headers, body: response, text: () => text(response), json: () => json(response) };
     }
     response.destroy();
     target = new URL(headers.location, target);

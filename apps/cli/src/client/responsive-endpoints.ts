@@ -90,8 +90,8 @@ async function probe(endpoint: string, credentials: Credentials, options: FetchO
   try {
     const response = await fetchWithCredentials(`${endpoint}/healthz`, credentials, options);
     // Frees the connection for the request that follows, which thus reaches the same node behind a load balancer.
-    await response.arrayBuffer();
-    return { state: response.status >= 500 || response.headers.get('connection') === 'close' ? 'doubtful' : 'ready' };
+    await response.text();
+    return { state: response.status >= 500 || response.headers.connection === 'close' ? 'doubtful' : 'ready' };
   } catch (reason) {
     return { state: 'failed', reason };
   }

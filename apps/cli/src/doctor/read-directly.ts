@@ -51,7 +51,7 @@ export async function readDirectly(
     },
   );
   const halfTripMs = (Date.now() - startMs) / 2;
-  const dateMs = Date.parse(metrics?.ok === true ? (metrics.headers.get('date') ?? '') : '');
+  const dateMs = Date.parse(metrics?.ok === true ? (metrics.headers.date ?? '') : '');
   const offsetMs = dateMs + HALF_DATE_STEP_MS - (startMs + halfTripMs);
   const id = status.standby === undefined ? status.nodeId : endpoint;
   const text = (await metrics?.text().catch((error: unknown) => void (metricsFailure = messageOf(error)))) ?? '';

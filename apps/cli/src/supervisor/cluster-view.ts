@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Credentials } from '@latchkey/sdk-core';
-import { fetchWithCredentials } from '../client/fetch-with-credentials.js';
+import { fetchWithCredentials, type Fetched } from '../client/fetch-with-credentials.js';
 
 /** What one node says of itself and of the leader; null when it does not answer. */
 export type NodeView = { readonly role: string; readonly term: number; readonly leaderId: string | null } | null;
@@ -75,14 +75,14 @@ export async function waitForCluster(cluster: AwaitedCluster, signal: AbortSigna
   return null;
 }
 
-function get({ credentials = {} }: Target, url: string): Promise<Response> {
+function get({ credentials = {} }: Target, url: string): Promise<Fetched> {
   return fetchWithCredentials(url, credentials, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
 }
 
 async function isReady(cluster: Target, url: string): Promise<boolean> {
   try {
     const response = await get(cluster, `${url}/readyz`);
-    await response.arrayBuffer();
+    await response.text();
     return response.ok;
   } catch {
     return false;
