@@ -1,6 +1,6 @@
 import { Anchor, Button, Checkbox, Group, Table } from '@mantine/core';
 import { Plus, Upload } from 'lucide-react';
-import { useMemo, useState, type ReactNode } from 'react';
+import { memo, useMemo, useState, type ReactNode } from 'react';
 import { Paged } from '../components/listing.js';
 import { Loaded } from '../components/loaded.js';
 import { Empty, Panel } from '../components/panel.js';
@@ -122,7 +122,7 @@ function ValuesTable({ workspace, settings, running, search, isDraftOnly }: Tabl
           </Table.Thead>
           <Table.Tbody>
             {page.map((key) => (
-              <SettingRow key={key} workspace={workspace} settings={settings} running={running} name={key} />
+              <StableRow key={key} workspace={workspace} settings={settings} running={running} name={key} />
             ))}
           </Table.Tbody>
         </Table>
@@ -132,6 +132,29 @@ function ValuesTable({ workspace, settings, running, search, isDraftOnly }: Tabl
 }
 
 type RowProps = Pick<TableProps, 'workspace' | 'settings' | 'running'> & { readonly name: string };
+
+/**
+ * All that a row shows or writes: of the draft, the edits of its key and the keys below. A query's result is a new object in
+ * each render, and so is the workspace.
+ */
+function inputsOf({ workspace, settings, running, name }: RowProps): readonly unknown[] {
+  const { draft, refusals, schemas, readers, settings: _listing, rollouts: _rollouts, ...others } = workspace;
+  const edits = [...draft.edits.values()].filter(({ key }) => key === name || key.startsWith(`${name}/`));
+  return [
+    ...Object.values(others),
+    settings,
+    running,
+    schemas.data,
+    readers.data?.instances,
+    ...edits.flatMap((edit) => [edit, refusals.get(edit)]),
+  ];
+}
+
+/** Rendering a page of controls is slow, and each keystroke and each response would do it. */
+const StableRow = memo(SettingRow, (previous, next) => {
+  const [before, after] = [inputsOf(previous), inputsOf(next)];
+  return before.length === after.length && before.every((input, index) => input === after[index]);
+});
 
 function SettingRow({ workspace, settings, running, name: key }: RowProps): ReactNode {
   const edit = workspace.draft.edits.get(key);
