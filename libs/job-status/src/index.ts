@@ -33,7 +33,7 @@ export { parseInterval } from './cron/intervals.js';
 export { backlogOf } from './cron/owed-times.js';
 export { Ledger } from './cron/ledger.js';
 export { defaultFireMs, rerunFireMs, runJob, type RunJobOptions } from './cron/run-request.js';
-export { latestOrNext, scheduleOf, timeText, wasDue, type Schedule } from './cron/schedules.js';
+export { cronOf, latestOrNext, scheduleOf, timeText, wasDue, type Schedule } from './cron/schedules.js';
 export { CRON_CLAIMS, CRON_RECORDS, CronKeys, PartitionKeys } from '@latchkey/contracts';
 export {
   controlNotesOf,

@@ -1,6 +1,4 @@
-import { CRONER_OPTIONS } from '@latchkey/contracts';
-import { parseInterval, type Schedule } from '@latchkey/job-status';
-import { Cron } from 'croner';
+import { cronOf, parseInterval, type Schedule } from '@latchkey/job-status';
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { kindOf } from '../options/kind-of.js';
 
@@ -16,7 +14,7 @@ export function parseSchedule(
       throw new Error(`it is ${expression === '' ? 'empty' : expression}, not a cron expression`);
     const interval = parseInterval(expression);
     // An interval ignores the zone, but a wrong one is still a mistake.
-    const cron = new Cron(interval ? '@daily' : expression, { ...CRONER_OPTIONS, timezone });
+    const cron = cronOf(interval ? '@daily' : expression, timezone);
     // The library checks the time zone only when it computes a date.
     if (cron.nextRun(new Date(0)) === null) throw new Error('it never fires');
     return interval ?? ((afterMs) => cron.nextRun(new Date(afterMs))?.getTime() ?? Infinity);

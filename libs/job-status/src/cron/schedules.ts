@@ -20,9 +20,13 @@ export function scheduleOf({ expression, timeZone }: CronSchedule): Schedule {
   return schedule;
 }
 
+/** UTC is given as an offset, because croner looks up every date of a named zone in `Intl`, which is slow. */
+export const cronOf = (expression: string, timezone: string): Cron =>
+  new Cron(expression, { ...CRONER_OPTIONS, ...(timezone === 'UTC' ? { utcOffset: 0 } : { timezone }) });
+
 /** Keeps its last results, because time zones are slow, and each reading of a job's state repeats the same questions. */
 function parse(expression: string, timezone: string): Schedule {
-  const cron = attempt(() => new Cron(expression, { ...CRONER_OPTIONS, timezone }));
+  const cron = attempt(() => cronOf(expression, timezone));
   let results: readonly Record<'fromMs' | 'nextMs', number>[] = [];
   return (afterMs) => {
     const known = results.find(({ fromMs, nextMs }) => fromMs <= afterMs && afterMs < nextMs);
