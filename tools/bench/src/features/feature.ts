@@ -29,28 +29,28 @@ export type Feature = readonly [
   prepare: (scene: Scene) => Promise<Calls>,
 ];
 
-const CALLS = { min: 3, max: 200 };
-const CELL_MS = 100;
+/** A cell gets three calls and 100 ms, but no further call after 600 ms. That bounds the run on a slow machine. */
+const CELL = { calls: 3, minMs: 100, maxMs: 600 };
 let turnCount = 0;
 
-/** The median time of one interface's call, in milliseconds. A median needs no warm-up. */
+/** The median time of one interface's call, in milliseconds. */
 export async function timeCalls(scene: Scene, calls: Calls, call: Call): Promise<number> {
   const timeOne = async (): Promise<number> => {
-    let startMs = 0;
-    const turn: Turn = { number: ++turnCount, start: () => void (startMs = performance.now()) };
+    let sinceMs = 0;
+    const turn: Turn = { number: ++turnCount, start: () => void (sinceMs = performance.now()) };
     await calls.before?.(turn);
     return scene.cleanedUp(async () => {
       turn.start();
       const result = await call(turn);
-      const ms = performance.now() - startMs;
+      const ms = performance.now() - sinceMs;
       if (calls.expected !== undefined && !JSON.stringify(result).includes(calls.expected))
         throw new Error(`the result lacks ${calls.expected}: ${JSON.stringify(result).slice(0, 200)}`);
       return ms;
     });
   };
   const times: number[] = [];
-  const endMs = performance.now() + CELL_MS;
-  while (times.length < CALLS.min || (times.length < CALLS.max && performance.now() < endMs))
-    times.push(await timeOne());
+  const startMs = performance.now();
+  do times.push(await timeOne());
+  while (performance.now() - startMs < (times.length < CELL.calls ? CELL.maxMs : CELL.minMs));
   return summarize(times).p50;
 }

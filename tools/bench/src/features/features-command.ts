@@ -40,7 +40,7 @@ export function featuresCommand(): Command {
       await chmod(folder, 0o711);
       const rows = await measure(folder, flags);
       if (rows.length < flags.only.length) process.exitCode = 1;
-      else if (flags.publish) publishTable(rows);
+      else if (flags.publish) publishTable(rows, folder);
     } finally {
       await rm(folder, { recursive: true, force: true });
     }
@@ -55,8 +55,6 @@ async function measure(folder: string, { only, through }: Flags): Promise<Row[]>
   const url = (await cluster.settledLeader()).clientUrl;
   const stage: Stage = { url, folder, jwt, tab: await DashboardTab.open(browser, url) };
   await stage.tab.leave();
-  // The nodes compile their code as they run.
-  for (const feature of LOCKS.slice(0, 1)) await measureRow(stage, feature, ['sdk', 'http']);
   const rows: Row[] = [];
   console.log(`Milliseconds on the leader of three nodes, ${url}\n| | ${Object.values(INTERFACES).join(' | ')} |`);
   for (const feature of FEATURES.filter(([name]) => only.includes(name)))

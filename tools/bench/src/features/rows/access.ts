@@ -42,7 +42,7 @@ export const ACCESS: readonly Feature[] = [
   [
     'sign-in',
     'Sign in, # other logins',
-    100,
+    30,
     async (scene) => {
       await enableAuthentication(scene);
       const { jwt, url } = scene.stage;

@@ -7,7 +7,7 @@ export const CLUSTER: readonly Feature[] = [
   [
     'backup',
     'Back up # keys',
-    2_000,
+    1_000,
     async (scene) => {
       const { kv } = await storeKeys(scene);
       await kv.compact((await kv.put(scene.name, '')).revision);

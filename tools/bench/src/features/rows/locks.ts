@@ -114,7 +114,7 @@ export const LOCKS: readonly Feature[] = [
   [
     'waiters',
     '# callers take one lock in turn',
-    20,
+    10,
     async (scene) => {
       const [client, lease, method] = [
         await scene.client(),
