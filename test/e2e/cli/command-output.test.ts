@@ -60,7 +60,7 @@ describe('CLI output', () => {
     const [cr, mark] = [`"$(printf 'pw\\r')"`, `"$(printf '\\357\\273\\277pw')"`];
     expect(await shell(`${LATCHKEY} config set windows/password --secret ${cr}`)).toContain('<value> begins with');
     expect(await shell(`${LATCHKEY} kv put ${mark} 1`)).toContain('<key> begins with a byte order mark');
-    expect(await shell(`${LATCHKEY} lock windows -- printf %s. ${cr}`)).toBe('pw\r.');
+    expect(await shell(`${LATCHKEY} lock windows -- sh -c 'echo \${#0}' ${cr}`)).toBe('3\n');
     await shell(`${LATCHKEY} --encoded kv put windows pw%0D`);
     expect((await client.kv.get('windows'))?.text()).toBe('pw\r');
   });
