@@ -245,8 +245,7 @@ export class ClientCore {
     this.queues.close();
     this.#stopFollowing();
     const deadlineMs = this.platform.clock.nowMs() + CLOSE_TIMEOUT_MS;
-    // A lease that is not revoked in time expires by its TTL, because it is no longer renewed.
-    // Loop, because a grant in flight may add a lease meanwhile.
+    // A lease that is not revoked in time expires. Loop, because a grant in flight may add one meanwhile.
     while (this.granter.live.length > 0)
       await Promise.allSettled(this.granter.live.map((lease) => this.granter.revoke(lease, deadlineMs)));
     this.#shutDown();
@@ -352,6 +351,7 @@ export class ClientCore {
     this.#endpoints.forgetFailures();
     this.#refuseAll(null);
     this.#probe.start();
+    this.heartbeatStarter.connected();
     this.requests.connected();
     this.#registrar?.connected();
     this.watches.connected();

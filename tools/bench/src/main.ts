@@ -3,6 +3,8 @@ import { buildsCommand } from './builds/builds-command.js';
 import { compareCommand } from './comparison/compare-command.js';
 import { systemCommand } from './comparison/system-command.js';
 import { featuresCommand } from './features/features-command.js';
+import { fleetCommand } from './fleet/fleet-command.js';
+import { replicaProcessCommand } from './fleet/replica-process.js';
 import { instructionsCommand } from './instructions/instructions-command.js';
 import { publishCommand } from './publish/publish-command.js';
 import { scrapeCommand } from './scrape/scrape-command.js';
@@ -20,5 +22,7 @@ await new Command('bench')
   .addCommand(startCommand())
   .addCommand(scrapeCommand())
   .addCommand(instructionsCommand())
+  .addCommand(fleetCommand())
+  .addCommand(replicaProcessCommand(), { hidden: true })
   .addCommand(systemCommand(), { hidden: true })
   .parseAsync();

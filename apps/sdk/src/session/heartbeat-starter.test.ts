@@ -99,6 +99,23 @@ describe('a deferred heartbeat', () => {
   });
 });
 
+describe('an overdue renewal in a takeover', () => {
+  it('is in the first frame of whichever connection opens first, and keeps the lock while all others are refused', async () => {
+    const { world, client } = await deferredClient();
+    const lock = await world.finish(client.lock('l').acquire());
+    await world.finish(client.kv.watch('k').opened);
+    const node = world.cluster.node(NODE_1);
+    for (const endpoint of [NODE_1, 'http://n2', NODE_OF_HEARTBEAT]) world.cluster.kill(endpoint);
+    await world.clock.advance(SESSION_TTL_MS / 2);
+    node.frames.length = 0;
+    node.refuse = ({ op }) => (op === 'leaseKeepAlive' ? null : refusal('OVERLOADED'));
+    node.state = 'up';
+    await world.clock.advance(0.7 * SESSION_TTL_MS);
+    const first = node.frames[0]?.[2].map(([, { op }]) => op).join();
+    expect([first, lock.signal.aborted]).toEqual([expect.stringMatching(/leaseKeepAlive,watch/), false]);
+  });
+});
+
 describe('the renewals of a client that only follows a setting', () => {
   /** The operations of each frame in the first minute. */
   async function idleMinute(sessionTtlMs: number) {

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../ports/clock.js';
 import type { Heartbeat } from '../ports/heartbeat.js';
+import { onSharedBeat } from '../waiting/shared-beat.js';
 import { DeferredHeartbeat } from './deferred-heartbeat.js';
 import { RENEWALS_PER_TTL } from './lease-deadline.js';
 import type { LeaseGranter } from './lease-granter.js';
@@ -76,6 +77,17 @@ export class HeartbeatStarter {
     else granter.reconfirm([sessions.current]);
   }
 
+  /**
+   * Call before anything is sent on a new main connection. After a takeover, a fleet's connections open one by one, and an overdue
+   * renewal must not wait for the heartbeat's own.
+   */
+  connected(): void {
+    const { sessions, sessionTtlMs, granter } = this.parts;
+    const session = sessions.current;
+    if (session !== null && session.remainingMs < sessionTtlMs - sessionTtlMs / RENEWALS_PER_TTL)
+      granter.reconfirm([session]);
+  }
+
   close(): void {
     this.#deferred = null;
     this.#timer?.cancel();
@@ -90,7 +102,10 @@ export class HeartbeatStarter {
 
   #scheduleRenewal(): void {
     this.#timer?.cancel();
-    this.#timer = this.parts.clock.setTimer(this.parts.sessionTtlMs / RENEWALS_PER_TTL, () => this.#renew());
+    const { clock, sessionTtlMs } = this.parts;
+    const periodMs = sessionTtlMs / RENEWALS_PER_TTL;
+    // Only a session that nothing depends on yet can afford a late renewal.
+    this.#timer = clock.setTimer(this.#isStarted ? periodMs : onSharedBeat(clock, periodMs), () => this.#renew());
   }
 
   #renew(): void {

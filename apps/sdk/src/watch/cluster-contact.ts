@@ -1,4 +1,5 @@
 import { inBackground } from '../waiting/background.js';
+import { onSharedBeat } from '../waiting/shared-beat.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import type { Clock, Timer } from '../ports/clock.js';
 import type { RequestPort } from '../requests/request-port.js';
@@ -25,7 +26,7 @@ export class ClusterContact {
   #suspendedMs = 0;
   #wallOffsetMs = Infinity;
   #confirmation: { readonly askedAtMs: number; readonly done: Promise<number> } | null = null;
-  #confirmsAtMs = 0;
+  #periodStartMs = 0;
   #timer: Timer | null = null;
   readonly #followers = new Set<() => void>();
 
@@ -68,7 +69,7 @@ export class ClusterContact {
     this.#followers.add(wake);
     if (this.#timer === null) {
       inBackground(() => this.#arm());
-      this.#confirmsAtMs = this.#ranAtMs + PROOF_INTERVAL_MS;
+      this.#periodStartMs = this.#ranAtMs;
     }
     return () => {
       this.#followers.delete(wake);
@@ -89,7 +90,7 @@ export class ClusterContact {
         throw error;
       });
       this.#confirmation = { askedAtMs, done: reading.then(() => askedAtMs) };
-      this.#confirmsAtMs = askedAtMs + PROOF_INTERVAL_MS;
+      this.#periodStartMs = askedAtMs;
       this.onConfirming?.();
     }
     return this.#confirmation.done;
@@ -103,13 +104,19 @@ export class ClusterContact {
 
   #arm(): void {
     this.#ranAtMs = this.nowMs();
-    this.#timer = this.clock.setTimer(TICK_MS, () => {
+    this.#timer = this.clock.setTimer(onSharedBeat(this.clock, TICK_MS), () => {
       this.#arm();
-      // Also while no object can use it, for the sake of the renewal that goes with it.
-      const isDue = this.onConfirming !== null && this.hasLeader && this.#ranAtMs >= this.#confirmsAtMs;
-      if (isDue) this.confirm().catch(() => undefined);
+      this.#confirmIfDue();
       this.#wakeFollowers();
     });
+  }
+
+  /** Also while no object can use it, for the sake of the renewal that goes with it. A tick may be a little early. */
+  #confirmIfDue(): void {
+    const isDue = this.#ranAtMs - this.#periodStartMs > PROOF_INTERVAL_MS - TICK_MS / 2;
+    if (!isDue || this.onConfirming === null || !this.hasLeader) return;
+    this.#confirmation = null;
+    this.confirm().catch(() => undefined);
   }
 
   #wakeFollowers(): void {

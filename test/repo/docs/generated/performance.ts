@@ -6,8 +6,6 @@ import type { SystemName } from '../../../../tools/bench/src/peers/system.js';
 import {
   CHANGE,
   DATA_FILE,
-  OUTAGE,
-  replicaFigures,
   TABLES,
   type Figure,
   type PublishedData,
@@ -67,18 +65,9 @@ function figureTable(run: ResultFile, figures: readonly Figure[], wanted?: reado
 
 function replicaSection({ replicas: { version, commit, run } }: PublishedData): string {
   if (run.mode === 'quick') return '';
-  const watched = replicaFigures('key');
-  const rows = replicaFigures('setting').map((figure, at) => [
-    figure[0],
-    measured(run, figure, 'latchkey'),
-    measured(run, watched[at] ?? figure, 'latchkey'),
-    measured(run, figure, 'etcd'),
-    measured(run, figure, 'zookeeper'),
-  ]);
   return [
-    `Measured on Latchkey ${version} at commit ${commit}, with three nodes and Node ${run.machine.node}.`,
-    table(['Measure', code('live'), code('kv.watch'), "etcd's watch", "ZooKeeper's watch"], rows),
-    `After the leader is killed under 1,000 replicas that each hold a lock, all are current again in ${measured(run, OUTAGE, 'latchkey')}, and on one Postgres in ${measured(run, OUTAGE, 'one-postgres')}.`,
+    `Measured on Latchkey ${version} at commit ${commit}, with Node ${run.machine.node}. Latchkey's replicas use ${code('live')}, and the others a watch.`,
+    figureTable(run, TABLES.replicas),
   ].join('\n\n');
 }
 

@@ -11,13 +11,12 @@ const STEP_LIMIT_MS: Readonly<Record<Stage, number>> = {
   load: 90_000,
   loss: 90_000,
   replicas: 400_000,
-  outage: 400_000,
   rest: 400_000,
   sessions: 400_000,
   large: 400_000,
 };
 
-const SESSION_STAGES: ReadonlySet<Stage> = new Set(['replicas', 'outage', 'sessions']);
+const SESSION_STAGES: ReadonlySet<Stage> = new Set(['replicas', 'sessions']);
 
 /** A workload and the systems that run it. */
 export type Contest = { readonly workload: Workload; readonly systems: readonly SystemName[] };

@@ -7,7 +7,7 @@ export const WORKLOAD_NAMES = {
     `${watchers.toLocaleString('en-US')} watchers, ${connections === 'own' ? 'a connection each' : 'one connection'}`,
   watchCeiling: '100 watchers, most events',
   replicas: (count: number, following: Following) => `${count.toLocaleString('en-US')} replicas follow a ${following}`,
-  replicaOutage: 'leader killed under 1,000 replicas',
+  busyReplicas: '1,000 replicas follow a setting, beside 20 lock pairs a second',
   leaderKilled: 'leader killed under 100 puts/s',
   leaderHung: 'leader hung under 100 puts/s',
   largeTakeover: 'leader killed under 100 puts/s, large key space',

@@ -4,7 +4,7 @@ import type { ComparisonSettings } from './comparison-settings.js';
 import type { Sample } from './quantity.js';
 
 /** The workloads of a stage share one cluster per system. */
-export const STAGES = ['everyday', 'load', 'loss', 'replicas', 'outage', 'rest', 'sessions', 'large'] as const;
+export const STAGES = ['everyday', 'load', 'loss', 'replicas', 'rest', 'sessions', 'large'] as const;
 export type Stage = (typeof STAGES)[number];
 
 /** Shorter turns of load differ by a factor of two. */

@@ -1,12 +1,10 @@
-import type { ConfigClient, LiveConfig } from '@latchkey/sdk';
+import type { ConfigClient } from '@latchkey/sdk';
 import type { Settings } from './system.js';
 
 type Stored = { readonly base64: string };
 
 /** Settings that are followed with `live`. */
 export class LatchkeySettings implements Settings {
-  readonly #followed: LiveConfig<Stored>[] = [];
-
   constructor(private readonly config: ConfigClient) {}
 
   insert(key: string, value: Uint8Array): Promise<unknown> {
@@ -20,10 +18,5 @@ export class LatchkeySettings implements Settings {
   async watch(key: string, onValue: (value: Uint8Array) => void): Promise<void> {
     const live = await this.config.live<Stored>(key);
     live.on('change', ({ value }) => onValue(Buffer.from(value.base64, 'base64')));
-    this.#followed.push(live);
-  }
-
-  isFresh(): boolean {
-    return this.#followed.every(({ staleMs }) => staleMs === 0);
   }
 }

@@ -93,10 +93,7 @@ export interface Client {
   close(): Promise<void>;
 }
 
-export type Settings = Pick<Client, 'insert' | 'put' | 'watch'> & {
-  /** Whether the cluster has recently confirmed every setting that this client follows. */
-  isFresh(): boolean;
-};
+export type Settings = Pick<Client, 'insert' | 'put' | 'watch'>;
 
 export type KeyValueClient = Pick<Client, 'put' | 'get' | 'close'>;
 

@@ -14,7 +14,7 @@ export function publishCommand(): Command {
   return new Command('publish')
     .description('Measures the figures of the manual and the README, and rewrites them; 40 minutes, as root.')
     .option('--quick', 'a smoke test, which the pages label as one')
-    .option('--replicas', 'only the figures of replicas that follow a setting; seven minutes')
+    .option('--replicas', 'only the figures of replicas that follow a setting; ten minutes')
     .action(publish);
 }
 
@@ -29,7 +29,7 @@ function publish(flags: { readonly quick?: boolean; readonly replicas?: boolean 
     flags.replicas === true
       ? (JSON.parse(readFileSync(DATA_FILE, 'utf8')) as PublishedData)
       : measureRest(origin, size);
-  const run = measure('replicas', { ...size, peers: ['one-postgres', 'etcd', 'zookeeper'] });
+  const run = measure('replicas', { ...size, peers: ['etcd', 'zookeeper'] });
   const data: PublishedData = { ...rest, replicas: { ...origin, run } };
   writeFileSync(DATA_FILE, `${JSON.stringify(data, null, 2)}\n`);
   execFileSync('npm', ['run', 'docs:reference'], { stdio: 'inherit' });

@@ -1,6 +1,6 @@
 import type { Quantity } from '../comparison/quantity.js';
 import type { ResultFile } from '../comparison/report/result-json.js';
-import { WORKLOAD_NAMES, type Following } from '../comparison/workload-names.js';
+import { WORKLOAD_NAMES } from '../comparison/workload-names.js';
 import { ROUND_KEYS } from '../comparison/workloads/leader-loss.js';
 
 export const DATA_FILE = 'docs/reference/benchmarks/results.json';
@@ -19,7 +19,7 @@ export type PublishedData = Origin & {
 
 export type Figure = readonly [label: string, workload: string, quantity: Quantity];
 
-const { load, fleet, contended, leaderKilled, largeTakeover, idle, loaded, rested, replicas, replicaOutage } =
+const { load, fleet, contended, leaderKilled, largeTakeover, idle, loaded, rested, replicas, busyReplicas } =
   WORKLOAD_NAMES;
 
 const keysText = (count: number): string => `${count.toLocaleString('en-US')} keys`;
@@ -31,14 +31,12 @@ const PAUSE: Figure = [`Pause of writes, leader killed, ${keysText(ROUND_KEYS)}`
 const MEMORY: Figure = ['Memory of all servers after 150,000 puts', loaded, 'memoryMiB'];
 
 export const CHANGE: Figure = ['A change reaches 1,000 replicas', replicas(1_000, 'setting'), 'lastReplicaMs'];
-export const OUTAGE: Figure = ['Until all replicas are current', replicaOutage, 'lastReplicaMs'];
 
-export const replicaFigures = (following: Following): readonly Figure[] =>
-  [100, 1_000].flatMap((count): Figure[] => [
-    [`A change reaches ${count.toLocaleString('en-US')} replicas`, replicas(count, following), 'lastReplicaMs'],
-    ["… servers' CPU for it", replicas(count, following), 'changeCpuMs'],
-    ["… servers' CPU at idle, of one core", replicas(count, following), 'cpuPercent'],
-  ]);
+const replicaFigures = (label: string, workload: string, without = 'at idle'): readonly Figure[] => [
+  [label, workload, 'lastReplicaMs'],
+  ["… servers' CPU for it", workload, 'changeCpuMs'],
+  [`… servers' CPU ${without}, of one core`, workload, 'cpuPercent'],
+];
 
 /** The rows of each table. `publish` runs only the workloads that they need. */
 export const TABLES = {
@@ -60,5 +58,9 @@ export const TABLES = {
     ['… when new and idle', idle, 'memoryMiB'],
   ],
   delayed: [LOCK_TIME, HANDOFFS],
-  replicas: [...replicaFigures('setting'), ...replicaFigures('key'), OUTAGE],
+  replicas: [
+    ...replicaFigures('A change reaches 100 replicas', replicas(100, 'setting')),
+    ...replicaFigures(CHANGE[0], CHANGE[1]),
+    ...replicaFigures('The same beside 20 lock pairs a second', busyReplicas, 'without changes'),
+  ],
 } as const satisfies Record<string, readonly Figure[]>;

@@ -7,7 +7,6 @@ import { clusterWarmUp, FLEET_WORKLOADS, HTTP_WORKLOADS } from './fleet-workload
 import { idleCost, idleSessions } from './idle-cost.js';
 import { largeTakeover, LEADER_LOSS_WORKLOADS } from './leader-loss.js';
 import { GROWTH_WORKLOADS, heaviestLoad, LOAD_WORKLOADS } from './load-workloads.js';
-import { replicaOutage } from './replica-outage.js';
 import { REPLICA_WORKLOADS } from './replicas.js';
 import { restart } from './restart.js';
 import { restedMemory } from './rested-memory.js';
@@ -26,7 +25,6 @@ export const ALL_WORKLOADS: readonly Workload[] = [
   ...WATCH_WORKLOADS,
   ...LEADER_LOSS_WORKLOADS,
   ...REPLICA_WORKLOADS,
-  replicaOutage,
   restedMemory,
   idleSessions,
   ...GROWTH_WORKLOADS,

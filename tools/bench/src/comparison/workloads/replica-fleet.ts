@@ -11,20 +11,18 @@ import { DeliveryLog } from './delivery-log.js';
 const START_SPREAD_MS = 3_333;
 const CHANGE_LIMIT_MS = 60_000;
 
-type Channel = Pick<Settings, 'insert' | 'put' | 'watch'>;
-
 /** Clients that follow one value, each on its own connection. */
 export class ReplicaFleet {
   #lastWrite = 0;
 
   private constructor(
-    readonly replicas: readonly Client[],
+    private readonly replicas: readonly Client[],
     private readonly log: DeliveryLog,
     private readonly write: (value: Uint8Array) => Promise<unknown>,
   ) {}
 
   static async open(cluster: Cluster, writer: Client, count: number, following: Following): Promise<ReplicaFleet> {
-    const channelOf = (client: Client): Channel => (following === 'setting' ? (client.settings ?? client) : client);
+    const channelOf = (client: Client): Settings => (following === 'setting' ? (client.settings ?? client) : client);
     const key = `followed/${randomUUID()}`;
     const log = new DeliveryLog(count);
     await channelOf(writer).insert(key, valueOf(0));
