@@ -34,6 +34,7 @@ describe('a cluster that is recreated under its clients', () => {
     for (const value of [1, 2, 3]) await config.set('old', value);
     const leadership = await client.election('e').campaign('old');
     const live = await config.live('');
+    live.on('error', () => undefined);
     const [changes, keys, leaders] = [config.watch(), client.kv.watch('k'), client.election('e').observe()];
     await Promise.all([changes.opened, keys.opened, leaders.next()]);
     const reasons: string[] = [];
@@ -42,7 +43,7 @@ describe('a cluster that is recreated under its clients', () => {
     await recreate();
     await callNode(url, 'PUT', '/v1/config/app/new', { value: 1 });
 
-    await expect.poll(() => live.value).toEqual({ new: 1 });
+    await expect.poll(() => live.value).toEqual({ old: 3, new: 1 });
     expect((await changes.next()).value).toMatchObject({ type: 'reset', entries: [{ key: 'new' }] });
     await expect(keys.next()).rejects.toMatchObject(HISTORY_CHANGED);
     await expect.poll(() => leadership.signal.aborted).toBe(true);
@@ -65,6 +66,21 @@ describe('a cluster that is recreated under its clients', () => {
     live.on('error', () => undefined);
     await expect.poll(() => restarted.config('app').status()).toMatchObject({ instances: [{ state: 'rejected' }] });
     expect(live.value).toEqual({ checkout: false });
+  });
+
+  it('does not drop a setting of a last-known-good file because another was stored first', async () => {
+    const { url, client, recreate } = await startCluster();
+    await client.config('app').import('on: false\nmax: 5', { format: 'yaml' });
+    const options = { lastKnownGoodFile: join(folder, 'stopped.json') };
+    (await client.config('app').live('', options)).close();
+    await recreate();
+    for (const value of [7, 8, 6]) await callNode(url, 'PUT', '/v1/config/app/max', { value });
+    await using restarted = await connect({ endpoints: [url] });
+    for (const report of [false, true]) {
+      using live = await restarted.config('app').live('', { ...options, report });
+      live.on('error', () => undefined);
+      expect(live.value).toEqual({ on: false, max: 6 });
+    }
   });
 
   it('is noticed by its id when no revision is lower than before', async () => {

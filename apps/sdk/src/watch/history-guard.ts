@@ -11,6 +11,8 @@ const RETRY_MS = 250;
 export class HistoryGuard {
   /** Counts the changes of history that this client has seen. */
   epoch = 0;
+  /** Whether the last change kept the id, as when all disks of a cluster are rolled back. */
+  isRolledBack = false;
   #historyId: string | null = null;
   #lastAnnounced: string | null = null;
   #highestRevision = 0;
@@ -59,7 +61,8 @@ export class HistoryGuard {
     try {
       // Within one history, a linearizable read is never behind what was seen before it began.
       const { revision } = await this.requests.call({ op: 'range', range: { key }, keysOnly: true });
-      if (revision < seen && epoch === this.epoch) this.#change(`its revision fell from ${seen} to ${revision}`);
+      if (revision < seen && epoch === this.epoch)
+        this.#change(`its revision fell from ${seen} to ${revision}`, this.#lastAnnounced !== null);
     } catch (error) {
       if (hasCode(error, 'UNAVAILABLE', 'OVERLOADED', 'INTERNAL')) {
         this.clock.setTimer(RETRY_MS, () => void this.#checkRevision(key));
@@ -69,8 +72,9 @@ export class HistoryGuard {
     this.#isChecking = false;
   }
 
-  #change(reason: string): void {
+  #change(reason: string, isRolledBack: boolean = false): void {
     this.epoch += 1;
+    this.isRolledBack = isRolledBack;
     // A new cluster that announces its id late must not count twice.
     this.#historyId = this.#lastAnnounced;
     this.#highestRevision = 0;

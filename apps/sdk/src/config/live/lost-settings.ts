@@ -8,6 +8,8 @@ import { fieldAt } from './value-paths.js';
 /** The history epoch of a value from the last-known-good file. It is lower than any cluster's. */
 export const FILE_EPOCH = -1;
 const MAX_NAMED_KEYS = 10;
+/** A restore raises the revision at least this far, so that no token repeats. A recreated cluster counts from 0. */
+const MIN_RESTORED_REVISION = 2 ** 40;
 
 const lostError = (problem: string): CompactedError =>
   new CompactedError(`the cluster was recreated or restored, and ${problem}`, {
@@ -22,13 +24,13 @@ export function errorOfLost({ settings }: FeedState): CompactedError | null {
   return lostError(`lacks ${named}; the last values stay in use until they are stored again`);
 }
 
-/** If another history has none of the settings, they were lost, not deleted. Taking the defaults then could undo a kill switch. */
+/** What a recreated cluster lacks, or another history that has none of the settings, was lost, not deleted. Taking the defaults then could undo a kill switch. */
 export class LostSettings {
   /** The history epoch that was found empty. */
   #emptyEpoch: number | null = null;
 
   constructor(
-    private readonly history: HistoryGuard,
+    private readonly history: Pick<HistoryGuard, 'epoch' | 'id' | 'isRolledBack'>,
     private readonly namespaces: readonly string[],
   ) {}
 
@@ -42,7 +44,7 @@ export class LostSettings {
   /** Adds the lost settings of `last` that have not been stored again, so that a write changes only its own. */
   complete(last: FeedState, next: FeedState): FeedState {
     const isOtherHistory = this.#isOtherHistory(last, next);
-    if (isOtherHistory && (next.settings.length === 0 || next.historyEpoch !== this.#emptyEpoch)) return next;
+    if (isOtherHistory && (next.settings.length === 0 || this.#isRestored(last, next))) return next;
     const lost = isOtherHistory ? last.settings : last.settings.filter(({ isLost }) => isLost);
     if (lost.length === 0) return next;
     const kept = this.namespaces.flatMap((layer, at) => {
@@ -55,6 +57,13 @@ export class LostSettings {
       );
     });
     return { ...next, settings: [...next.settings, ...kept.map((each) => ({ ...each, isLost: true as const }))] };
+  }
+
+  /** Whether the other history comes from a copy. The operator has then chosen its settings, also those that it lacks. */
+  #isRestored({ historyEpoch, savedHistoryId }: FeedState, next: FeedState): boolean {
+    const { id, isRolledBack } = this.history;
+    const hasSameId = historyEpoch === FILE_EPOCH ? id !== null && id === savedHistoryId : isRolledBack;
+    return next.historyEpoch !== this.#emptyEpoch && (hasSameId || next.revision >= MIN_RESTORED_REVISION);
   }
 
   #isOtherHistory(last: FeedState, next: FeedState): boolean {

@@ -34,11 +34,11 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
     options.lastKnownGoodFile === undefined
       ? null
       : new LastKnownGoodFile(options.lastKnownGoodFile, [...namespaces, path], options);
-  const saved = file === null ? null : await file.load();
+  let saved = file === null ? null : await file.load();
   const { contact, history } = parts.watches;
   const startedAtMs = contact.nowMs();
   // A file that no longer passes the validator is no fallback.
-  const [fallback] = saved === null ? [] : await Promise.allSettled([hooks.validate(saved)]);
+  let [fallback] = saved === null ? [] : await Promise.allSettled([hooks.validate(saved)]);
   const feed = fallback?.status === 'fulfilled' ? source.feed() : source.firstFeed();
   const lost = new LostSettings(history, namespaces);
   const start = { source, hooks, file, feed, lost, isClusterUp: false };
@@ -50,7 +50,11 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
     if (saved !== null && fallback?.status === 'fulfilled') {
       const last = { ...saved, historyEpoch: FILE_EPOCH };
       lost.check(last, state);
-      const lacking = errorOfLost(lost.complete(last, state));
+      const whole = lost.complete(last, state);
+      const lacking = errorOfLost(whole);
+      // What the cluster has is newer than the file, and an object that reads once never catches up.
+      const [newer] = lacking === null ? [] : await Promise.allSettled([hooks.validate(whole)]);
+      if (newer?.status === 'fulfilled') [saved, fallback] = [{ ...saved, settings: whole.settings }, newer];
       if (lacking !== null) throw lacking;
     }
     rejectedRevision = state.revision;
