@@ -248,10 +248,20 @@ it('an import of secrets takes no variable for one, and makes no number of one',
   const config = newConfig();
   await config.set('old', 'hunter2', SECRET);
   const take = (text: string) => config.import(text, { format: 'yaml', secret: true });
-  for (const text of ['$DB_PASSWORD', '$(cat password)', '%DB_PASSWORD%', '{{ .Values.password }}'])
+  for (const text of [
+    '$DB_PASSWORD',
+    '$(cat password)',
+    '%DB_PASSWORD%',
+    '{{ .Values.password }}',
+    ' ',
+    'postgres://u:${PW}@h/db',
+    'postgres://u:$PW@h/db',
+    'Bearer ${{ secrets.KEY }}',
+  ])
     await expect(take(`old: '${text}'`)).rejects.toThrow('unexpanded variable');
   for (const text of ['old: 1234', 'old: true', 'pin: 1234', 'other: 987654'])
     await expect(take(text)).rejects.toThrow('put it in quotes');
+  await take('old: a$BC{1}$2b$10');
   await take('old: $ecret\npin: "1234"\nport: 5432');
   expect((await config.getAll('', REVEAL)).map(({ value }) => value)).toEqual(['$ecret', '1234', 5432]);
 });
@@ -262,4 +272,38 @@ it('the CLI exports no variable with a placeholder', async () => {
   const command = ['export', config.namespace, '--format', 'env'];
   expect(await cli(...command)).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining('--reveal') });
   expect((await cli(...command, '--reveal')).stdout).toContain('DB_PASSWORD=hunter2');
+});
+
+it.each([
+  [KEY, 'hunter2', 'x'],
+  ['db', { host: 'a', password: 'hunter2' }, { host: 'b' }],
+])('no rollback brings back the plain past of %s after its secret has ended', async (key, plain, later) => {
+  for (const isPurged of [true, false]) {
+    const config = newConfig();
+    const { revision: toRevision } = await config.set(key, plain);
+    if (key !== KEY) await config.set(key, later);
+    await config.set(KEY, 'hunter2', SECRET);
+    if (isPurged) {
+      await config.delete(KEY);
+      await config.purgeHistory();
+      await config.set(key, later);
+      await config.purgeHistory();
+    } else await config.set(KEY, 'x', { secret: false });
+    const told = [await config.rollbackAll({ toRevision }), await config.rollback(key, { toRevision, partial: true })];
+    const { entries } = await latchkey.kv.range({ prefix: `config/${config.namespace}/` });
+    expect(JSON.stringify([told, entries.map((entry) => entry.text())])).not.toContain('hunter2');
+    expect((await config.get(key, REVEAL))?.value).toEqual(key === KEY ? plain : { host: 'a' });
+  }
+});
+
+it('a sync does not show the plain past of a secret as the base of a hand edit', async () => {
+  const config = newConfig();
+  const sync = (text: string) =>
+    cli('sync', fileWith(`${config.namespace}.yaml`, text), '--source', config.namespace, '--json');
+  await sync('password: hunter2');
+  await config.set('password', 'hunter2', SECRET);
+  await config.set('password', 'by hand', { secret: false });
+  const told = JSON.stringify(await sync('password: other'));
+  expect(told).toContain('by hand');
+  expect(told).not.toContain('hunter2');
 });

@@ -10,7 +10,9 @@ import type { KeptSecrets } from './keep-secrets.js';
 type Import = { readonly request: RequestOf<'configImport'>; readonly imported: ImportedSettings };
 
 /** Nothing, or what a shell or a template should have expanded. A password such as `$ecret` is neither. */
-const NO_VALUE = /^(null|""|"(\$?\{\{.*\}\}|\$\{.*\}|\$\(.*\)|\$[A-Z_][A-Z\d_]*|%[A-Z_][A-Z\d_]*%)")$/;
+const NO_VALUE = /^(null|"(\s|\\[tnr])*"|"(\$?\{\{.*\}\}|\$\{.*\}|\$\(.*\)|\$[A-Z_][A-Z\d_]*|%[A-Z_][A-Z\d_]*%)")$/;
+/** Within other text, such as a URL, only the forms that a random password is unlikely to have. */
+const INNER_VARIABLE = /\$\{[A-Za-z_][\w.]*(:?[-?][^{}]*)?\}|\{\{ *\.?[A-Za-z_][\w.]* *(\}\}|\|)|:\$[A-Z_][A-Z\d_]+@/;
 
 /** A file's value for a secret is often a default, an unexpanded variable or empty. The result is what the import stores. @throws WireError */
 export function* withSecretsSpared(
@@ -24,7 +26,8 @@ export function* withSecretsSpared(
     yield;
     if (request.secret === true) {
       const given = isSecretAt(key) && after !== null ? imported.keys.indexOf(key) : -1;
-      if (given >= 0 && NO_VALUE.test(Buffer.from(valueAt(imported.values, given)).toString())) refused.push(key);
+      const json = given < 0 ? '' : Buffer.from(valueAt(imported.values, given)).toString();
+      if (NO_VALUE.test(json) || INNER_VARIABLE.test(json)) refused.push(key);
     } else if (before !== null && after === null && isSecretAt(key)) {
       target.set(key, before);
       kept.unchanged.add(key);
@@ -35,7 +38,7 @@ export function* withSecretsSpared(
   if (refused.length === 0) return target;
   const advice =
     request.secret === true
-      ? 'is empty or an unexpanded variable, and would replace a secret'
+      ? 'is empty or has an unexpanded variable, and would replace a secret. If that is meant, use "config set --secret"'
       : 'is a secret, or was one, and the file gives a value for it. Take it out of the file, and use "config set --secret"; or import a file of secrets with --secret (secret: true)';
   throw wireError('INVALID_ARGUMENT', `${request.fileName ?? 'file'}: ${firstOf(refused)} ${advice}`, {
     field: 'content',

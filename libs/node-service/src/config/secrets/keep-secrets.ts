@@ -17,7 +17,7 @@ type Write = {
   readonly ifRevision?: number | null | undefined;
 };
 /** A write that replaces or adds to the request's. With `secret`, the value is plain text that must be encrypted. */
-type Rewrite = { readonly key: string; readonly value: Uint8Array; readonly secret?: true };
+export type Rewrite = { readonly key: string; readonly value: Uint8Array; readonly secret?: true };
 
 export type KeptSecrets = {
   /** The rewrites by key. Each replaces a write of the request, or adds one. */

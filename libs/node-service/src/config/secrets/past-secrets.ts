@@ -1,5 +1,5 @@
 // The history holds revoked secrets, and the plain values of settings that have become secret since.
-import { keysAbove } from '@latchkey/config/jobs';
+import { isSameJson, keysAbove } from '@latchkey/config/jobs';
 import type { ConfigNote } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { CONFIG_PREFIX, isSecretValue, key as toKey, SECRET_MARKER, type KeyRecord } from '@latchkey/state-machine';
@@ -7,8 +7,8 @@ import { settingKey } from '../settings/config-command.js';
 import { firstOf } from '../settings/warning-text.js';
 import { differences, type Snapshot } from '../settings/snapshots.js';
 import { wireError } from '../../wire/wire-error.js';
-import { keepSecrets, unchangedNote } from './keep-secrets.js';
-import { fieldsAt, mayHaveFields, parsedObject, SecretKeys, type SecretParts } from './secret-fields.js';
+import { keepSecrets, unchangedNote, type Rewrite } from './keep-secrets.js';
+import { fieldsAt, jsonBytes, mayHaveFields, parsedObject, SecretKeys, type SecretParts } from './secret-fields.js';
 import { settingPath } from '../../cluster/encryption/secret-sealer.js';
 
 /** A record as a reader gets it. A past plain value that has become a secret is encrypted, so that reading it takes `reveal`. */
@@ -21,22 +21,75 @@ export function concealed(parts: SecretParts, record: KeyRecord): KeyRecord {
   return { ...record, value: sealer.keyIds.length === 0 ? Buffer.from(SECRET_MARKER) : sealer.sealPast(record) };
 }
 
+type Past = Pick<KeyRecord, 'key' | 'value'> & { readonly modRevision: number };
+
 /** Whether the key, a field of its value, or an object that holds it was written as a secret later, whatever came after that. */
-function hasBecomeSecret(parts: SecretParts, { key, value, modRevision }: KeyRecord): boolean {
+export const hasBecomeSecret = (parts: SecretParts, past: Past): boolean =>
+  isWhollySecret(parts, past) || secretFields(parts, past).fields.length > 0;
+
+const isLaterSecret = ({ reader }: SecretParts, key: string, modRevision: number): boolean =>
+  (reader.configHistory.secretRevisions(key).get(toKey(key)) ?? 0) > modRevision;
+
+function isWhollySecret(parts: SecretParts, { key, modRevision }: Past): boolean {
+  if (isLaterSecret(parts, key, modRevision)) return true;
   const [secrets, path] = [new SecretKeys(parts, CONFIG_PREFIX), settingPath(key)];
-  const { secretRevisions } = parts.reader.configHistory;
-  const isLater = (whole: string): boolean => (secretRevisions(whole).get(toKey(whole)) ?? 0) > modRevision;
-  if (isLater(key)) return true;
-  const below = new Set(mayHaveFields(value) ? [...secretRevisions(key).keys()].filter(isLater).map(settingPath) : []);
-  if (below.size > 0 && fieldsAt(path, parsedObject(value), below).length > 0) return true;
   // A secret that is gone may have had any field.
   return keysAbove(path).some(
     (above) =>
-      isLater(secrets.wholeKey(above)) && (secrets.lastRevisionOf(above) === 0 || secrets.holderOf(path) === above),
+      isLaterSecret(parts, secrets.wholeKey(above), modRevision) &&
+      (secrets.lastRevisionOf(above) === 0 || secrets.holderOf(path) === above),
   );
 }
 
-type Scope = { readonly namespace: string; readonly key?: string | undefined };
+/** The parsed value, and those of its fields that have become secrets. Their keys begin with the namespace. */
+function secretFields(
+  parts: SecretParts,
+  { key, value, modRevision }: Past,
+): { object: unknown; fields: ReturnType<typeof fieldsAt> } {
+  const below = mayHaveFields(value) ? [...parts.reader.configHistory.secretRevisions(key).keys()] : [];
+  const later = new Set(below.filter((each) => isLaterSecret(parts, each, modRevision)).map(settingPath));
+  const object = later.size === 0 ? undefined : parsedObject(value);
+  return { object, fields: fieldsAt(settingPath(key), object, later) };
+}
+
+/**
+ * `keepSecrets` knows a secret by its key's last value. This covers one that a purge or a plain value has ended since.
+ * @param touched gets the fields that are left out
+ */
+function keepEndedSecrets(
+  parts: SecretParts,
+  { namespace, toRevision }: Scope,
+  write: Rewrite,
+  touched: Set<string>,
+): Rewrite {
+  const { reader } = parts;
+  const [key, { value }] = [toKey(settingKey(namespace, write.key)), write];
+  if (write.secret || !hasBecomeSecret(parts, { key, value, modRevision: 0 })) return write;
+  const revisions = [
+    reader.history(key).findLast(({ revision }) => revision <= toRevision)?.revision,
+    reader.configHistory.versions(key).findLast(({ modRevision }) => modRevision <= toRevision)?.modRevision,
+  ];
+  const past = { key, value, modRevision: Math.max(...revisions.map((each) => each ?? 0)) };
+  if (isWhollySecret(parts, past)) return { ...write, secret: true };
+  const { object, fields } = secretFields(parts, past);
+  const names = new Set(fields.map((field) => field.key));
+  const stored = fieldsAt(settingPath(key), parsedObject(reader.get(key)?.value), names);
+  const secrets = new SecretKeys(parts, CONFIG_PREFIX);
+  const ended = fields.filter(
+    (field) => secrets.lastRevisionOf(field.key) === 0 && (field.holder[field.name] ?? '') !== '',
+  );
+  for (const { key: path, holder, name } of ended) {
+    const present = stored.find((field) => field.key === path);
+    if (present !== undefined && isSameJson(holder[name], present.holder[name])) continue;
+    if (present === undefined) Reflect.deleteProperty(holder, name);
+    else holder[name] = present.holder[name];
+    touched.add(path.slice(namespace.length + 1));
+  }
+  return ended.length === 0 ? write : { ...write, value: jsonBytes(object) };
+}
+
+/** `toRevision` is the one whose values are restored. */
+type Scope = { readonly namespace: string; readonly key?: string | undefined; readonly toRevision: number };
 type Restored = {
   readonly target: Snapshot;
   readonly spared: readonly string[];
@@ -51,7 +104,8 @@ export function* restorable(parts: SecretParts, scope: Scope, current: Snapshot,
   const { rewrites, touched } = yield* keepSecrets(parts, prefix, plain);
   const [target, spared] = [new Map(past), new Array<string>()];
   for (const { key, before, after } of changes) {
-    const rewrite = after === null || isSecretValue(after) ? undefined : rewrites.get(key);
+    const write = after === null || isSecretValue(after) ? undefined : (rewrites.get(key) ?? { key, value: after });
+    const rewrite = write && keepEndedSecrets(parts, scope, write, touched);
     const isSecret = rewrite?.secret ?? [before, after].some((value) => value !== null && isSecretValue(value));
     if (isSecret && key !== scope.key) {
       spared.push(key);

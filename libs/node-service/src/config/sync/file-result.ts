@@ -1,5 +1,6 @@
 // What the caller of a sync is told about one file.
 import {
+  SECRET_MASK,
   sourceText,
   takeOverFlag,
   warned,
@@ -10,18 +11,20 @@ import {
   type WireDifference,
 } from '@latchkey/contracts';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
-import { isSyncComment, key as toKey, type StateReader } from '@latchkey/state-machine';
+import { isSecretValue, isSyncComment, key as toKey, type StateReader } from '@latchkey/state-machine';
 import type { RunCall } from '../../call/call.js';
 import { keptNotes } from '../secrets/keep-secrets.js';
 import { unmarkedSides } from '../secrets/marked-change.js';
 import { maskedChanges } from '../secrets/masked-changes.js';
+import { hasBecomeSecret } from '../secrets/past-secrets.js';
+import { jsonBytes } from '../secrets/secret-fields.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { settingKey } from '../settings/config-command.js';
 import type { ConfigParts } from '../commit/config-parts.js';
 import { authorOf } from '../planner/replaced-values.js';
 import { warningAbout } from '../settings/warning-text.js';
 import { viewerOf, type Compared } from './compare-file.js';
-import { isSecret } from '../settings/json-values.js';
+import { isSame, isSecret } from '../settings/json-values.js';
 import { otherAuthors } from './other-authors.js';
 import { otherSourceNotes } from './other-sources.js';
 import { runningRollout } from './running-rollout.js';
@@ -152,11 +155,18 @@ function* describedEdits(
   const described: HandEdit<Uint8Array>[] = [];
   for (const [index, edit] of edits.entries()) {
     const { before: stored = null, after: file = null } = toFile[index] ?? {};
+    const [key, base] = [toKey(settingKey(namespace, edit.key)), toBase[index]?.after ?? null];
+    // The diff's mask knows only present secrets.
+    const isExposed =
+      base !== null &&
+      isSame(base, edit.base) &&
+      !isSecretValue(base) &&
+      hasBecomeSecret(parts, { key, value: base, modRevision: own.get(edit.key)?.claim.revision ?? 0 });
     described.push({
       ...edit,
       stored,
       file,
-      base: toBase[index]?.after ?? null,
+      base: isExposed ? jsonBytes(SECRET_MASK) : base,
       ...lastEditOf(parts.reader, namespace, edit.key),
       ...(edit.state === 'extra' && wasDeletedBySync(parts.reader, namespace, edit.key) && { undoesDeletion: true }),
     });

@@ -221,12 +221,12 @@ async function partOf(parts: ConfigParts, request: Request, steps: readonly Step
   const { namespace, dryRun } = request;
   const range = prefixRange(settingKey(namespace));
   throwIfDenied(guard.denial([{ permission: 'read', range }]));
-  recordedChange(reader, request, steps);
+  const scope = { ...request, toRevision: recordedChange(reader, request, steps).revision - 1 };
   const ifRevisions = new Map(steps.map(({ version, ifRevision }) => [withinNamespace(version.key), ifRevision]));
   const keys = [...ifRevisions.keys()];
   const current = await snapshotAt(parts, { namespace, keys }, reader.revision);
   const scheduler = schedulerOf(parts.clock);
-  const target = await scheduler.run(undoable(parts, request, current, targetOf(reader, steps, settingPath)));
+  const target = await scheduler.run(undoable(parts, scope, current, targetOf(reader, steps, settingPath)));
   const changes = await scheduler.run(oneStep(() => differences(current, target)));
   if (dryRun !== true && changes.length > 0) throwIfDenied(guard.denial([{ permission: 'write', range }]));
   const [changed, folder] = [new Set(changes.map(({ key }) => key)), bytesOfText(`${namespace}/`)];

@@ -45,7 +45,8 @@ export async function undoChange(
       request: planned,
       call,
       isExact: false,
-      targetOf: (current: Snapshot) => schedulerOf(clock).run(undoable(parts, request, current, target)),
+      targetOf: (current: Snapshot) =>
+        schedulerOf(clock).run(undoable(parts, { ...request, toRevision: undone.revision - 1 }, current, target)),
       ifRevisions,
       toProposal: async (command: ChangeCommand) => asUndoOf(command, undone.revision),
       names: (key: string) => ifRevisions.has(key),
