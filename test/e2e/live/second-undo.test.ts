@@ -31,3 +31,14 @@ it('does not bring back a new key that a colleague has deleted, but one of sever
   await fleet.finish(config.import('a: 1\nb: 2', { format: 'yaml' }));
   expect((await deleteAndUndo('a')).changes).toHaveLength(1);
 });
+
+it('does not take back a revert that also adds a key, but a change that only adds one', async () => {
+  const fleet = await Fleet.start();
+  const { config } = fleet;
+  const take = (text: string) => fleet.finish(config.import(text, { format: 'yaml', author: 'bob' }));
+  const undo = () => fleet.finish(config.undo({ author: 'ada' }));
+  for (const text of ['max: 100', 'max: 0', 'max: 100\nmin: 1']) await take(text);
+  await expect(undo()).rejects.toThrow('took back an earlier one');
+  await take('burst: 2');
+  expect((await undo()).changes).toHaveLength(1);
+});

@@ -64,10 +64,14 @@ export function* refuseSecondUndo(
     if (author === caller && comment === '') return;
     const written = steps.filter(({ version }) => version.value !== null);
     if (written.length === 0 && !(yield* removesAddition(reader, steps))) return;
+    let isRestoring = written.length === 0;
     for (const step of written) {
-      if (!restoresEarlier(reader, step, MAX_TAKING_BACK_MS)) return;
+      // A new key beside the restored ones, such as a guard against the same mistake, changes nothing about that.
+      if (restoresEarlier(reader, step, MAX_TAKING_BACK_MS)) isRestoring = true;
+      else if (step.before !== null) return;
       yield 8;
     }
+    if (!isRestoring) return;
   }
   throw wireError(
     'REVISION_MISMATCH',
