@@ -264,6 +264,8 @@ it.each([
   ['v: 1.9.2', 'v: 1.10', 'yaml'],
   ['v: "1.9"', '{"v": 1.10}', 'json'],
   ['v: ["18.19"]', 'v: [18.20]', 'yaml'],
+  ['v: ["18"]', 'V=[18.20]', 'env'],
+  ['v: [{node: "18"}]', 'v=[{"node": 20.0}]', 'properties'],
   ['v: ["18.19"]', '{"v": ["18.19", 20.10]}', 'json'],
   ['v: [{node: "18.19"}]', 'v = [{node = 18.20}]', 'toml'],
   ['v: [{on: true}]', '{"v": [{"on": "False"}]}', 'json'],
@@ -292,6 +294,18 @@ it('refuses altered text in a field, and takes another word for a boolean', asyn
   for (const value of [{ tls: { on: 'False' } }, { v: 1.1 }])
     await expect(write(fleet, 'db', value)).rejects.toMatchObject(refused('FILE'));
   await write(fleet, 'db', { tls: { on: 'require' }, v: '1.10' });
+});
+
+it('refuses a parsed number in a list of versions, and a new key that differs by invisible characters', async () => {
+  const fleet = await Fleet.start();
+  await write(fleet, 'v', ['18.19']);
+  await expect(write(fleet, 'v', [18.2])).rejects.toMatchObject(REFUSED);
+  await write(fleet, 'v', [18.19]);
+  await fleet.finish(fleet.config.import('V=[0.50]', { format: 'env' }));
+  await write(fleet, 'limits', { max: 1 });
+  for (const key of [' v', '\ufeffv', 'v\r', 'limits /max', 'limits/max\u00a0'])
+    await expect(write(fleet, key, 1)).rejects.toMatchObject(refused('UNUSED'));
+  for (const key of ['v 2', ' other', 'voilà']) await write(fleet, key, 1);
 });
 
 it('restores earlier text in place of a boolean', async () => {

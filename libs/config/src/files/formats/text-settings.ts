@@ -1,4 +1,5 @@
 import { alteredText, findInexactNumber, isExactNumber, isNestedTooDeep } from '@latchkey/contracts';
+import { visit } from 'jsonc-parser';
 import { warnOfTypeChange } from '../import-effects.js';
 import type { Settings } from '../settings-tree.js';
 import type { Position, SourceFile } from '../source-file.js';
@@ -33,12 +34,34 @@ export function settingsOfEntries(file: SourceFile, entries: Iterable<TextEntry>
         () => alteredText(text.trim(), value, value) !== null,
       );
     }
+    if (typeof value === 'object') checkNumbersWithin(file, { key, text, position });
     file.locate(position, () => [key]);
     // Not a matter of spelling: an edit of the earlier line changes nothing.
     if (settings.has(key)) file.warn(`${JSON.stringify(key)} is given again; the last value is used`, position);
     settings.set(key, value);
   }
   return settings;
+}
+
+/** Reports the numbers of a list or an object that are spelt differently when stored, as 18.20 is. */
+function checkNumbersWithin(file: SourceFile, { key, text, position }: TextEntry): void {
+  const memberOf = (held: unknown, name: PropertyKey): unknown =>
+    Object(held)[name] ?? (Array.isArray(held) ? held.at(-1) : undefined);
+  visit(text, {
+    onLiteralValue: (value, offset, length, ...[, , pathOf]) => {
+      const literal = text.slice(offset, offset + length);
+      if (typeof value !== 'number' || String(value) === literal) return;
+      const [change, path] = [
+        file.quote(`${literal} is stored as ${value}`, 'a number changes its spelling'),
+        pathOf(),
+      ];
+      file.alters(
+        `in ${JSON.stringify(key)}, ${change}; put it in double quotes to store it as text`,
+        position,
+        (held) => alteredText(literal, value, path.reduce(memberOf, held)) !== null,
+      );
+    },
+  });
 }
 
 /** A decimal number without leading zeros, which could indicate an octal number or a code. */

@@ -52,8 +52,11 @@ export function alteredValues(reader: StateReader, layers: Layers, may: Guard['m
   return [];
 }
 
+const replacesVersion = (value: unknown, held: unknown, version: RegExp): boolean =>
+  typeof value === 'number' && !Number.isInteger(value) && typeof held === 'string' && version.test(held);
+
 function problemOf(path: string, value: unknown, held: unknown, depth: number = 0): string | undefined {
-  if (typeof value === 'number' && !Number.isInteger(value) && typeof held === 'string' && /^v?\d+\.\d+\.\d/.test(held))
+  if (replacesVersion(value, held, /^v?\d+\.\d+\.\d/))
     return `${path}: a number would replace a version; put it in quotes`;
   if (typeof value === 'string' && typeof held === 'boolean') {
     // A .properties file keeps quotes, and a comment after the value.
@@ -65,6 +68,13 @@ function problemOf(path: string, value: unknown, held: unknown, depth: number = 
   }
   if (depth === MAX_DEPTH) return undefined;
   if (Array.isArray(value) && Array.isArray(held)) {
+    // An import of text leaves a single "0.5" that is meant as a number, but no list of such.
+    if (
+      value.some(
+        (item, at) => replacesVersion(item, held[at] ?? held.at(-1), /^v?\d+\.\d/) && held[at] !== String(item),
+      )
+    )
+      return `${path}: a number would join or replace a list of versions; put it in quotes`;
     // The objects of a list may be of several kinds, and one that is added or removed shifts the others.
     const rivals = value.length === held.length ? held : held.filter((item) => !isFolder(item));
     return value

@@ -90,6 +90,26 @@ function siblingsOf({ reader, may }: Scene, prefix: string, path: string): reado
   return siblings;
 }
 
+/** A new key that is a stored one with white space or a byte order mark around a name. No listing shows the difference. */
+export function paddedKeys({ reader, layers, may }: Scene): readonly ConfigWarning[] {
+  const heldAt = heldValues(reader);
+  for (const [prefix, values] of layers)
+    for (const [name, value] of values) {
+      if (value === null || !/[^!-~]/.test(name)) continue;
+      const typed = textOfBytes(name);
+      const meant = typed
+        .split('/')
+        .map((each) => each.trim())
+        .join('/');
+      const twin = bytesOfText(meant);
+      if (meant === typed || values.has(twin) || heldAt(prefix, twin) === undefined) continue;
+      if (heldAt(prefix, name) !== undefined || !may({ permission: 'read', range: prefixRange(prefix) })) continue;
+      const message = `the new key ${JSON.stringify(typed)} has white space or a byte order mark; did you mean ${meant}?`;
+      return [{ code: 'UNUSED', keys: [typed], message }];
+    }
+  return [];
+}
+
 /** The first settings of a namespace without readers, whose name is a slip of one in which instances read those keys. */
 export function slippedNamespace({ reader, layers, may }: Scene): readonly ConfigWarning[] {
   for (const [prefix, values] of reader.readers.size === 0 ? [] : layers) {

@@ -21,7 +21,7 @@ import type { ConcurrentWrites } from './concurrent-writes.js';
 import { hiddenWrites } from './hidden-writes.js';
 import { intendedWrites, maySetOrDelete, type Layers } from './intended-writes.js';
 import { pollReaders, type PollParts, type Reply } from './poll-readers.js';
-import { slippedKeys, slippedNamespace } from './slipped-keys.js';
+import { paddedKeys, slippedKeys, slippedNamespace } from './slipped-keys.js';
 
 /** A busy follower is always a little behind, and must not catch up for each write. */
 const CATCH_UP_INTERVAL_MS = 100;
@@ -176,7 +176,8 @@ export class WriteCheck {
   /** Those that need no reader of the written namespaces. */
   private ownObjections(layers: Layers, may: Guard['may']): readonly ConfigNote[] {
     const { reader } = this.parts;
-    return [...alteredValues(reader, layers, may), ...slippedNamespace({ reader, layers, may })];
+    const scene = { reader, layers, may };
+    return [...alteredValues(reader, layers, may), ...paddedKeys(scene), ...slippedNamespace(scene)];
   }
 
   /** One reader for each view of the written namespaces. */
