@@ -42,7 +42,7 @@ it('saves a draft of typed fields in one revision, and changes a type only with 
   const ui = await open('shop', { enabled: true, id: 1, log: 'info', old: MARKUP, pool, title: 'a\r\nb' });
   await ui.field('Value of enabled').press('Space');
   await ui.field('Value of log').selectOption('debug');
-  await ui.field('Value of pool').fill('{"size": 5, "tls": "false"}');
+  await ui.field('Value of pool').fill('{"size": 5, "tls": "require"}');
   await ui.shows('/tls changes from boolean to text.');
   expect(await ui.field('Value of title').inputValue()).toBe('"a\\r\\nb"');
   await ui.field('Value of id').fill('12345678901234567890');
@@ -74,7 +74,7 @@ it('saves a draft of typed fields in one revision, and changes a type only with 
     id: '12345678901234567890',
     'limits/max': 100,
     log: 'debug',
-    pool: { size: 5, tls: 'false' },
+    pool: { size: 5, tls: 'require' },
     title: 'a\r\nb',
   });
   const [last, other] = [(await config.history('id')).at(-1), (await config.history('old')).at(-1)];
