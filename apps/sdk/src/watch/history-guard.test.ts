@@ -15,7 +15,7 @@ describe('the history of a cluster', () => {
     expect(history.epoch).toBe(0);
   });
 
-  it('resets a live object even if an outage follows the change', async () => {
+  it('reloads a live object even if an outage follows the change', async () => {
     const world = new ClientWorld({ requestTimeoutMs: 500 });
     const { client, core } = await world.connect();
     await world.finish(client.config('app').set('old', 1));
@@ -27,6 +27,6 @@ describe('the history of a cluster', () => {
     await world.clock.advance(1_000);
     world.heal();
     await world.clock.advance(3_000);
-    expect(live.value).toEqual({ new: 2 });
+    expect(live.value).toEqual({ new: 2, old: 1 });
   });
 });
