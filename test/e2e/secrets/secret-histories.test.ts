@@ -296,6 +296,18 @@ it.each([
   }
 });
 
+it("a purge does not remove what conceals an object's plain past", async () => {
+  const config = newConfig();
+  await config.set('db', { host: 'a', password: 'hunter2' });
+  await config.set('db', { host: 'b' });
+  await config.set(KEY, 'hunter2', SECRET);
+  await config.delete(KEY);
+  await expect(config.purgeHistory(KEY)).rejects.toThrow('purge that key first');
+  await config.purgeHistory('db');
+  await config.purgeHistory(KEY);
+  expect(await config.history('db', REVEAL)).toMatchObject([{ value: { host: 'b' } }]);
+});
+
 it('a sync does not show the plain past of a secret as the base of a hand edit', async () => {
   const config = newConfig();
   const sync = (text: string) =>

@@ -2,6 +2,7 @@ import { warned } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
 import { key as toKey, prefixRange } from '@latchkey/state-machine';
 import type { RunHandler } from './handler.js';
+import { objectWithPlainPast } from '../config/secrets/past-secrets.js';
 import { remainingCopies } from '../config/secrets/plain-copies.js';
 import { bytesOfText } from '../wire/key-text.js';
 import { wireError } from '../wire/wire-error.js';
@@ -15,6 +16,11 @@ export const purge: RunHandler<'configPurge'>['run'] = async (
   { origin, guard },
 ) => {
   const { reader, clock } = config;
+  const object = objectWithPlainPast(config, namespace, key);
+  if (object !== undefined) {
+    const problem = `earlier versions of ${namespace}/${object} have this secret as plain text; purge that key first`;
+    throw wireError('INVALID_ARGUMENT', `nothing was purged: ${problem}`, { field: 'key' });
+  }
   const command = { type: 'configPurge', prefix: settingKey(namespace), name: bytesOfText(key) } as const;
   const { revision, count } = await untilUndisturbed(() => commit(config, command, origin));
   const hasKeys = (prefix: string): boolean =>

@@ -41,6 +41,20 @@ function isWhollySecret(parts: SecretParts, { key, modRevision }: Past): boolean
   );
 }
 
+/** An object whose earlier versions have this former secret as a plain field. Only the key's own history keeps them concealed. */
+export function objectWithPlainPast(parts: SecretParts, namespace: string, name: string): string | undefined {
+  const { reader } = parts;
+  const current = reader.get(toKey(settingKey(namespace, name)));
+  if (current !== null && isSecretValue(current.value)) return undefined;
+  return keysAbove(name).find((above) => {
+    const key = toKey(settingKey(namespace, above));
+    const earlier = reader.configHistory.versions(key).slice(0, -1);
+    return earlier
+      .flatMap(({ value, modRevision }) => (value ? secretFields(parts, { key, value, modRevision }).fields : []))
+      .some((field) => field.key === `${namespace}/${name}`);
+  });
+}
+
 /** The parsed value, and those of its fields that have become secrets. Their keys begin with the namespace. */
 function secretFields(
   parts: SecretParts,
