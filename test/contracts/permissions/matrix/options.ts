@@ -40,7 +40,9 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
   const isOfFolder = id.startsWith('configFolder');
   const samples: Readonly<Record<string, readonly Sample[]>> = {
     accept: plain('text/event-stream'),
+    accepted: plain({ serial: 1, byReader: {} }),
     after: plain(lease),
+    ask: plain(false),
     'all partial': plain(true),
     'action author caller comment identity reason search': plain('someone'),
     'before beforeRevision fromRevision last-event-id rejectedRevision revision toRevision unchangedSince': revisions,
