@@ -77,8 +77,10 @@ describe('tools/release/insert-names.mjs', { tags: ['posix'] }, () => {
       file.path.endsWith('.md') ? codeBlocks(file, /^/) : [{ ...file, line: 1 }],
     );
     const left = commands.filter((block) => needsCheckout.test(`${block.info} ${block.text}`)).map(({ path }) => path);
-    // The benchmark, and the install from git.
-    expect(new Set(left)).toEqual(new Set(['docs/reference/performance.md', 'docs/start/install.md']));
+    // The benchmarks, and the install from git.
+    expect(new Set(left)).toEqual(
+      new Set(['docs/reference/feature-times.md', 'docs/reference/performance.md', 'docs/start/install.md']),
+    );
   });
 
   it('names the version of the chart only where the reader installs or upgrades', () => {
