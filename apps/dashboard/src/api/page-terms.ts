@@ -9,6 +9,7 @@ const TERMS: readonly (readonly [RegExp, string])[] = [
     /use "config set --secret"; or import a file of secrets with --secret \(secret: true\)/g,
     `edit it on its page; or import a file of secrets with ${SECRET_BOX}`,
   ],
+  [/If that is meant, use "config set --secret"/g, 'If that is meant, edit it on its page'],
   [/Export with --reveal, store them first with --secret,/g, 'Add them as secrets first,'],
   [/write the real value with --secret \(secret: true\)/g, 'write the real value as a secret'],
   [/store it with --secret too/g, 'store it as a secret too'],
