@@ -9,8 +9,8 @@ import { ReplicaFleet } from './replica-fleet.js';
 import { sendSteadily } from './steady-sender.js';
 
 const CHANGE_INTERVAL_MS = 300;
-/** Each half has three periods of renewals, and so many changes that their CPU outweighs the noise of the rest. */
-const TURN_MS = 18_000;
+/** Each half has four periods of renewals, and so many changes that their CPU outweighs the noise of the rest. */
+const TURN_MS = 24_000;
 const LOCK_PAIRS_PER_SECOND = 20;
 /** The warm-up has as many deliveries with any number of replicas. */
 const WARM_UP_DELIVERIES = 20_000;
@@ -52,6 +52,8 @@ const replicas = (
         cpuPercent: idleShare * 100,
       });
     };
+    // The first idle seconds still collect and compile what the fleet's start has left.
+    await turn((TURN_MS / 2) * settings.timeScale);
     return { turn, close: () => fleet.close() };
   },
 });
