@@ -93,6 +93,7 @@ it.each([
   ['default', 'a: 1', 'limits: {maximum: 20}'],
   ['layer', 'limits: {max: 100}', 'limits: {mxa: 20}'],
   ['indent', 'a: 1', 'max: 120'],
+  ['renamed', 'a: 1', 'limit: {max: 120}'],
 ])('refuses a misspelt key unless the file says that it is meant: %s', async (name, base, misspelt) => {
   const team = await teamOf(name);
   team.commit({ 'base.yaml': base, 'app.yaml': 'limits: {max: 120}' });
@@ -108,10 +109,10 @@ it.each([
 
 it('refuses a slip of a declared section, unless it is forced', async () => {
   const team = await teamOf('section');
-  team.commit({ 'base.yaml': 'a: 1', 'app.yaml': 'limits: {max: 120}' });
+  team.commit({ 'base.yaml': 'limits: {max: 120}', 'app.yaml': 'a: 1' });
   await team.sync();
   const { live } = await team.serve();
-  team.commit({ 'app.yaml': 'limit: {max: 120} # latchkey: allow-fallback limits/max' });
+  team.commit({ 'app.yaml': '{a: 1, limit: {max: 20}}' });
   expect(await team.sync()).toMatchObject({ code: 10, text: expect.stringContaining('did you mean limits?') });
   expect(live.value).toMatchObject({ max: 120 });
   expect((await team.sync('--force')).code).toBe(0);
