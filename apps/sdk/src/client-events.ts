@@ -33,14 +33,10 @@ export class EventHub<Events extends object> {
   }
 
   emit<Name extends keyof Events & string>(name: Name, event: Events[Name]): void {
-    for (const call of this.call(name, event)) call.catch((error: unknown) => warnOfListener(name, error));
-  }
-
-  /** Like `emit`, but leaves the outcome of each listener to the caller. */
-  call<Name extends keyof Events>(name: Name, event: Events[Name]): readonly Promise<unknown>[] {
     // `on` put it under this name, so it takes this event.
-    return Array.from(this.#listeners.get(name) ?? [], (listener) =>
-      inBackground(async () => (listener as (event: Events[Name]) => unknown)(event)),
-    );
+    for (const listener of this.#listeners.get(name) ?? [])
+      inBackground(async () => (listener as (event: Events[Name]) => unknown)(event)).catch((error: unknown) =>
+        warnOfListener(name, error),
+      );
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { coreOf, Fleet } from './fleet.js';
+import { coreOf, Fleet, gate } from './fleet.js';
 
 describe('a change listener', () => {
   it.each([null, 0, 500, 5_000])('that fails after %s ms makes its instance count as rejecting', async (delayMs) => {
@@ -27,6 +27,51 @@ describe('a change listener', () => {
     const { phase } = await fleet.ended(await fleet.roll(2));
     expect([phase, live.value.max]).toEqual(['aborted', 1]);
     expect((await fleet.finish(fleet.config.status())).instances).toMatchObject([{ state: 'current' }]);
+  });
+});
+
+describe('an async change listener', () => {
+  /** The listener's call for 2 lasts until `open`. `used` has each value that it has put into effect. */
+  async function busyWithTwo() {
+    const fleet = await Fleet.start();
+    const { live, changes } = await fleet.add();
+    const { passed, open } = gate();
+    const used: number[] = [];
+    const use = async (max: number): Promise<void> => {
+      if (max === 2) await passed;
+      used.push(max);
+    };
+    const remove = live.on('change', ({ value }): unknown => use(value.max));
+    for (const max of [2, 3, 4]) await fleet.set(max);
+    return { fleet, live, changes, used, open, remove };
+  }
+
+  it('ends on the newest value, and holds up no other listener', async () => {
+    const { fleet, live, changes, used, open } = await busyWithTwo();
+    await fleet.pass(3_000);
+    const meanwhile = [live.value.max, [...changes], await fleet.states()];
+    open();
+    await fleet.pass();
+    expect([used, await fleet.states()]).toEqual([[2, 4], ['current']]);
+    expect(meanwhile).toEqual([4, [2, 3, 4], ['behind']]);
+  });
+
+  it('gets the newest value while a call hangs, and again if that call ends', async () => {
+    const { fleet, used, open } = await busyWithTwo();
+    await fleet.pass(10_000);
+    expect([used, await fleet.states()]).toEqual([[4], ['current']]);
+    open();
+    await fleet.pass();
+    expect(used).toEqual([4, 2, 4]);
+  });
+
+  it.each(['removed', 'closed'])('gets no waiting value once it is %s', async (end) => {
+    const { fleet, live, used, open, remove } = await busyWithTwo();
+    if (end === 'removed') remove();
+    else live.close();
+    open();
+    await fleet.pass();
+    expect(used).toEqual([2]);
   });
 });
 

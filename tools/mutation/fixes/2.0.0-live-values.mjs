@@ -19,6 +19,15 @@ export const FIXES_2_0_LIVE_VALUES = [
     undoes: { release: '2.0.0', fix: 'listener fails counts as rejecting' },
   },
   {
+    id: 'change-listener-overlaps',
+    breaks: 'a service ends on an older value',
+    file: 'apps/sdk/src/config/live/change-listeners.ts',
+    find: 'while (turn.busy !== null) await turn.busy;',
+    replace: '',
+    tests: ['test/e2e/live/safe-defaults.test.ts', '--testNamePattern=an async change listener'],
+    undoes: { release: '2.0.0', fix: 'listener take turns' },
+  },
+  {
     id: 'lost-settings-become-defaults',
     breaks: 'a kill switch is undone',
     file: 'apps/sdk/src/config/live/lost-settings.ts',

@@ -8,9 +8,10 @@ import { warnOnce } from '../options/option-warnings.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
 import type { Valid } from './live/applied-value.js';
 import { CandidateViews } from './live/candidate-views.js';
+import { ChangeListeners } from './live/change-listeners.js';
 import { contentOf, isLater, type ConfigFeed, type FeedState } from './live/config-feed.js';
 import { Freshness } from './live/freshness.js';
-import type { Hooks } from './live/hooks.js';
+import { DEFAULT_HOOK_TIMEOUT_MS, type Hooks } from './live/hooks.js';
 import type { LastKnownGoodFile } from './live/last-known-good.js';
 import { ListenerOutcomes } from './live/listener-outcomes.js';
 import type { LiveConfigParts } from './live/live-options.js';
@@ -54,7 +55,8 @@ brandError(ListenerError, 'ListenerError');
  * with the previous one.
  */
 export class LiveConfig<Value extends object> implements Disposable {
-  readonly #events = new EventHub<LiveEvents<Value>>();
+  readonly #events = new EventHub<Pick<LiveEvents<Value>, 'error'>>();
+  readonly #changes: ChangeListeners<LiveEvents<Value>['change']>;
   readonly #onAbort = (): void => this.close();
   readonly #label: string;
   readonly #published: ConfigLiveEvent;
@@ -92,6 +94,7 @@ export class LiveConfig<Value extends object> implements Disposable {
     const isAtRest = (): boolean => this.#feed.isAtRest && this.#unsettledCount === 0;
     this.#freshness = new Freshness({ contact: watches.contact, source, isAtRest }, first, provenAtMs);
     this.#standing = new ReaderStanding({ judged: first, content: contentOf(first), accepted: first, reason: null });
+    this.#changes = new ChangeListeners(sleeps, options.hookTimeoutMs ?? DEFAULT_HOOK_TIMEOUT_MS);
     this.#listeners = new ListenerOutcomes({
       sleeps,
       history: watches.history,
@@ -146,12 +149,20 @@ export class LiveConfig<Value extends object> implements Disposable {
   }
 
   /**
-   * - `change`: with the new object. Changes that arrive together make one event; `watch` reports each of them.
+   * - `change`: with the new object. Changes that arrive together make one event; `watch` reports each of them. An async listener
+   *   gets the newest one when its previous call has ended, or has taken `hookTimeoutMs`.
    * - `error`: an update was invalid, a hook failed, or the settings cannot be followed at the moment. The last good value stays, and
    *   following resumes by itself. A `change` listener that throws is reported here too, as a `ListenerError`.
    */
   on<Name extends keyof LiveEvents<Value>>(name: Name, listener: (event: LiveEvents<Value>[Name]) => void): () => void {
-    return this.#events.on(checked('live.on', 'name', EVENT_NAME, name), listener);
+    const adders: {
+      [Each in keyof LiveEvents<Value>]: (added: (event: LiveEvents<Value>[Each]) => void) => () => void;
+    } = {
+      change: (added) => this.#changes.add(added),
+      error: (added) => this.#events.on('error', added),
+    };
+    checked('live.on', 'name', EVENT_NAME, name);
+    return adders[name](listener);
   }
 
   /**
@@ -179,6 +190,7 @@ export class LiveConfig<Value extends object> implements Disposable {
     this.#stopProving();
     stopListening(this.parts.options.signal, this.#onAbort);
     this.#feed.stop();
+    this.#changes.clear();
     this.#value.close();
     this.#views.dropAll();
     this.#registration?.end();
@@ -297,8 +309,9 @@ export class LiveConfig<Value extends object> implements Disposable {
       for (const candidate of candidates) candidate.fail('applyFailed', reason);
       return candidates.length === 0 ? reason : null;
     };
-    const calls = this.#events.call('change', { value, revision }).map((call) => call.then(() => null, failed));
-    void this.#listeners.follow(calls);
+    const earlier = this.#changes.running;
+    const calls = this.#changes.call({ value, revision }).map((call) => call.then(() => null, failed));
+    void this.#listeners.follow(calls, earlier);
   }
 
   #listenerFailed(error: unknown): void {

@@ -21,8 +21,11 @@ export class ListenerOutcomes {
 
   constructor(private readonly parts: OutcomeParts) {}
 
-  /** @param calls of the listeners for one change. Each resolves with a reason if it has failed. */
-  async follow(calls: readonly Promise<string | null>[]): Promise<void> {
+  /**
+   * @param calls of the listeners for one change. Each resolves with a reason if it has failed.
+   * @param earlier calls, before whose end some of these cannot begin
+   */
+  async follow(calls: readonly Promise<string | null>[], earlier: readonly Promise<unknown>[]): Promise<void> {
     const { sleeps, history, updated } = this.parts;
     const change: Change = (this.#last = { before: this.#withFailure(), historyEpoch: history.epoch });
     if (calls.length === 0) return;
@@ -37,6 +40,7 @@ export class ListenerOutcomes {
       end();
     });
     this.#awaited.add(change);
+    if (earlier.length > 0) await Promise.all(earlier);
     await sleeps.outlasts(Promise.all(ends), LISTENER_WAIT_MS);
     end();
   }
