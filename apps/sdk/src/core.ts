@@ -7,6 +7,7 @@ export { ClientCore } from './client-core.js';
 export type { ClientSettings } from './client-settings.js';
 export type { LiveConfig } from './config/live-config.js';
 export type { Rollout } from './config/rollouts/rollout.js';
+export { isSecretValue } from './config/secrets/secret-value.js';
 export {
   commitFiles,
   planFiles,
