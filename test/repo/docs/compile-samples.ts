@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import ts from 'typescript';
 import { readSource, ROOT } from '../rules/source-files.js';
-import type { CodeBlock } from './documents.js';
+import { type CodeBlock, codeBlocks, type Document } from './documents.js';
 
 /** Names that any sample may use without declaring them. */
 const PRELUDE = `
@@ -27,6 +27,13 @@ function compilerOptions(): ts.CompilerOptions {
     noPropertyAccessFromIndexSignature: false,
     moduleDetection: ts.ModuleDetectionKind.Force,
   };
+}
+
+export function samplesOf(pages: readonly Document[]): CodeBlock[] {
+  // That package needs Nest 11, so test/distribution/packages/neighbours.release.test.ts compiles and runs its sample.
+  return pages
+    .flatMap((page) => codeBlocks(page, /^(ts|typescript)$/))
+    .filter(({ text }) => !text.includes("from '@openfeature/nestjs-sdk'"));
 }
 
 /** Type-checks each sample as a module of one program. Returns the errors as `page:line: message`. */

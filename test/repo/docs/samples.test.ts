@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseClusterFile } from '../../../apps/cli/src/cluster/cluster-file.js';
 import { readSource } from '../rules/source-files.js';
-import { compileSamples } from './compile-samples.js';
+import { compileSamples, samplesOf } from './compile-samples.js';
 import { codeBlocks, readDocuments } from './documents.js';
 
 // The examples in the generated reference come from doc comments, which have no imports.
@@ -9,10 +9,7 @@ const PAGES = readDocuments(/^(?!docs\/reference\/sdk\/).*\.md$/);
 
 describe('samples in the documentation', () => {
   it('compile against the current API', { timeout: 300_000 }, () => {
-    // That package needs Nest 11, so test/distribution/packages/neighbours.release.test.ts compiles and runs its sample.
-    const samples = PAGES.flatMap((page) => codeBlocks(page, /^(ts|typescript)$/)).filter(
-      ({ text }) => !text.includes("from '@openfeature/nestjs-sdk'"),
-    );
+    const samples = samplesOf(PAGES);
     expect(samples.map(({ path }) => path)).toContain('docs/guide/locks.md');
     // The planted error shows that the prelude's types resolve and do not fall back to `any`.
     const planted = { path: 'planted.md', line: 1, text: 'latchkey.noSuchMethod();' };

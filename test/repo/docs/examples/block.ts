@@ -24,3 +24,6 @@ export function parseBlock(block: CodeBlock): Block {
   }
   return { ...block, ...attributes, language, place };
 }
+
+/** Whether the block runs with its page. */
+export const isRun = ({ tested, needs }: Block): boolean => tested === undefined && needs === undefined;

@@ -10,8 +10,8 @@ import { discardPostgres } from '../../../support/run-postgres.js';
 import { scratchDirectory } from '../../../support/scratch.js';
 import { ServerCluster } from '../../../support/server-cluster.js';
 import { readSource, ROOT } from '../../rules/source-files.js';
-import { codeBlocks } from '../documents.js';
-import { type Block, parseBlock } from './block.js';
+import { codeBlocks, type Document } from '../documents.js';
+import { type Block, isRun, parseBlock } from './block.js';
 import { linkedProject, open, printed, type Terminal } from './page-shell.js';
 
 /** The ports that pages use. Each run replaces them with free ones. */
@@ -36,12 +36,16 @@ export class PageRun {
   private readonly outputs: [place: string, read: () => string][] = [];
   private readonly shownOutputs: string[] = [];
   private readonly variables: Record<string, string> = {};
-  private lastOutput = '';
+  /** What the last block without a terminal has printed. */
+  lastOutput = '';
 
-  /** Runs the whole page. Its terminals stay open until `finish`. */
-  static async start(path: string): Promise<PageRun> {
+  /** Runs the whole page, and each block with `step`. Its terminals stay open until `finish`. */
+  static async start(
+    page: Document,
+    step = (run: PageRun, block: Block): Promise<void> => run.step(block),
+  ): Promise<PageRun> {
     const run = new PageRun();
-    for (const block of await run.prepare(path)) await run.step(block);
+    for (const block of await run.prepare(page)) await step(run, block);
     return run;
   }
 
@@ -52,7 +56,7 @@ export class PageRun {
     choose: (blocks: readonly Block[]) => readonly Block[],
   ): Promise<PageRun> {
     const run = new PageRun();
-    for (const block of choose(await run.prepare(path, nodePort))) await run.step(block);
+    for (const block of choose(await run.prepare({ path, text: readSource(path) }, nodePort))) await run.step(block);
     return run;
   }
 
@@ -80,12 +84,11 @@ export class PageRun {
     }
   }
 
-  private async prepare(path: string, givenPort?: number): Promise<Block[]> {
-    const page = readSource(path);
+  private async prepare({ path, text: page }: Document, givenPort?: number): Promise<Block[]> {
     const [firstPort] = await freePorts(PORTS.length);
     const ports = new Map(PORTS.map((port, index) => [String(port), firstPort + index]));
     const read = (text: string): Block[] => codeBlocks({ path, text }, /.*/).map(parseBlock);
-    const running = read(page).filter(({ tested, needs }) => tested === undefined && needs === undefined);
+    const running = read(page).filter(isRun);
     const withPorts = (text: string): string =>
       text.replace(/(?<![\w.-])\d{4}\b/g, (port) => String(ports.get(port) ?? port));
 

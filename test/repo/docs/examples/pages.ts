@@ -1,5 +1,6 @@
 import { beforeAll, it } from 'vitest';
 import { buildSdkPackage } from '../../../support/package-install.js';
+import { readSource } from '../../rules/source-files.js';
 import { codeBlocks, readDocuments } from '../documents.js';
 import { PageRun } from './page-run.js';
 
@@ -14,9 +15,13 @@ const GROUPS = {
   reference: /^docs\/reference\/(?!sdk\/).*\.md$/,
 };
 
-const NEEDED = ['linux', 'postgres', 'bash', 'curl', 'git', 'haproxy', 'openssl', 'psql', 'python3'];
-/** Some pages start several nodes and services, beside the other test files. */
-const PAGE_TIMEOUT_MS = 300_000;
+export const isUsersPage = (path: string): boolean => Object.values(GROUPS).some((group) => group.test(path));
+
+export const PAGE_TEST = {
+  tags: ['linux', 'postgres', 'bash', 'curl', 'git', 'haproxy', 'openssl', 'psql', 'python3'],
+  // Some pages start several nodes and services, beside the other test files.
+  timeout: 300_000,
+};
 
 /** Declares a test for each page that has examples. @param checks what to check on a page after its last block */
 export function testPages(
@@ -26,14 +31,10 @@ export function testPages(
   const pages = readDocuments(GROUPS[group]).filter((page) => codeBlocks(page, /.*/).length > 0);
   const missing = Object.keys(checks).filter((path) => !pages.some((page) => page.path === path));
   if (missing.length > 0) throw new Error(`no such page with examples: ${missing.join(', ')}`);
-  beforeAll(buildSdkPackage, PAGE_TIMEOUT_MS);
-  it.each(pages.map(({ path }) => path))(
-    '%s works as it is printed',
-    { tags: NEEDED, timeout: PAGE_TIMEOUT_MS },
-    async (path) => {
-      const run = await PageRun.start(path);
-      await checks[path]?.(run);
-      await run.finish();
-    },
-  );
+  beforeAll(buildSdkPackage, PAGE_TEST.timeout);
+  it.each(pages.map(({ path }) => path))('%s works as it is printed', PAGE_TEST, async (path) => {
+    const run = await PageRun.start({ path, text: readSource(path) });
+    await checks[path]?.(run);
+    await run.finish();
+  });
 }
