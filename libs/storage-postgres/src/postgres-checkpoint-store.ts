@@ -120,10 +120,7 @@ export class PostgresCheckpointStore implements CheckpointStore {
     await this.onConnection(async (client, writer, willWrite) => {
       willWrite();
       const through = await moveBase(client, base, writer);
-      const { nodeId, claimedAs } = this.logStore.options;
-      // Only a node with standbys warns of a log that readers keep.
-      const ownSessions = claimedAs === undefined ? null : sessionNames(nodeId);
-      await this.logStore.segments.dropGarbage(client, through, writer, ownSessions);
+      await this.logStore.segments.dropGarbage(client, through, writer, sessionNames(this.logStore.options.nodeId));
       await this.dropRows(client, signal);
     });
     // What a view might still see cannot be reclaimed.

@@ -33,7 +33,7 @@ export function createPostgresStores(options: PostgresLogStoreOptions): Postgres
   const identity = new PostgresIdentityStore(logStore, checkpoints, kept);
   const verifier = kept === undefined ? new PostgresVerifier(logStore) : new HashingVerifier(logStore, kept);
   const upkeep = new StoreUpkeep(logStore, checkpoints);
-  logStore.setCompanions(checkpoints, identity, verifier, ...(claimedAs === undefined ? [] : [upkeep]));
+  logStore.setCompanions(checkpoints, identity, verifier, upkeep);
   const bloat = (): readonly string[] => upkeep.problems();
   return {
     logStore,

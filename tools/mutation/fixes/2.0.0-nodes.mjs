@@ -19,6 +19,15 @@ export const FIXES_2_0_NODES = [
     undoes: { release: '2.0.0', fix: 'A single node raises its tokens' },
   },
   {
+    id: 'dump-misses-log-rows',
+    breaks: 'a dump of a running node cannot be restored',
+    file: 'libs/storage-postgres/src/log/log-segments.ts',
+    find: 'if (horizon !== null && horizon < cut.xid) continue;',
+    replace: '',
+    tests: ['libs/storage-postgres/src/log/log-segments.system.test.ts', '--testNamePattern=locked nothing'],
+    undoes: { release: '2.0.0', fix: 'holds a whole store' },
+  },
+  {
     id: 'wrong-key-writes-secrets',
     breaks: 'the right key cannot read a secret',
     file: 'libs/node-service/src/cluster/encryption/secret-sealer.ts',

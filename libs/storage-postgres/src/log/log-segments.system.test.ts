@@ -184,6 +184,20 @@ describe('a segment that holds only garbage', () => {
     expect(await rowsByTable()).toEqual({ log_segment_2: [5] });
   });
 
+  it('is kept for a snapshot that has locked nothing yet, as that of a dump', async () => {
+    await append(1, 4);
+    const dump = new Client({ connectionString: url });
+    await dump.connect();
+    await dump.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT');
+    await compact(4);
+    const { rows } = await dump.query('SELECT first_index FROM latchkey.log_batch');
+    await dump.end();
+    expect(rows).toHaveLength(4);
+    await append(5, 5);
+    await compact(4);
+    expect(await rowsByTable()).toEqual({ log_segment_2: [5] });
+  });
+
   it('is kept if a write to it was in flight', async () => {
     await append(1, 3);
     const late = new Client({ connectionString: url });
@@ -207,7 +221,7 @@ describe('a segment that holds only garbage', () => {
       if (text.startsWith('LOCK')) await queryOnce(url, copyOfLastRow(4));
       return query(text, values);
     };
-    await new LogSegments().dropGarbage(Object.assign(client, { query: lateQuery }), 3, own);
+    await new LogSegments().dropGarbage(Object.assign(client, { query: lateQuery }), 3, own, []);
     await client.end();
     expect(await rowsByTable()).toEqual({ log_segment_1: numbers(1, 4) });
   });
@@ -224,7 +238,7 @@ describe('a segment that holds only garbage', () => {
     const client = new Client({ connectionString: url });
     await client.connect();
     // The new log's rows are all before the previous owner's cut, so they look like garbage to it.
-    const dropping = new LogSegments().dropGarbage(client, 5, own);
+    const dropping = new LogSegments().dropGarbage(client, 5, own, []);
     await expect(dropping).rejects.toThrow(LogStoreError);
     await expect(dropping).rejects.toMatchObject({ code: 'fenced' });
     await client.end();

@@ -62,14 +62,14 @@ export class LogSegments {
    * Switches to an empty segment, if any, and truncates the others that have no row after `through`, the log's durable
    * cut. TRUNCATE also takes rows from open snapshots, and `pg_dump` locks tables only after it has taken its own, so a
    * segment stays while a reader may see an earlier cut.
-   * @param ownSessions the names of the node's sessions, which lock first; null to wait for no reader
+   * @param ownSessions the names of the node's sessions, which lock first
    * @throws LogStoreError fenced; any error of the client
    */
   async dropGarbage(
     client: ClientBase,
     through: number,
     writer: Writer,
-    ownSessions: readonly string[] | null = null,
+    ownSessions: readonly string[],
   ): Promise<void> {
     const { rows } = await client.query<{ readonly name: string }>(UNUSED);
     const unused = new Set(rows.map(({ name }) => name));
@@ -79,10 +79,6 @@ export class LogSegments {
       if (table === this.inUse.table || unused.has(table)) continue;
       const cut = this.cuts.get(table) ?? (await cutIfGarbage(client, table, through));
       if (cut === null) continue;
-      if (ownSessions === null) {
-        await truncateIfGarbage(client, { table, through }, writer);
-        continue;
-      }
       this.cuts.set(table, cut);
       const horizon = await horizonOfReaders(client, ownSessions).catch((error: unknown) => {
         if (codeOf(error) !== INSUFFICIENT_PRIVILEGE) throw error;

@@ -5,13 +5,13 @@ import { PostgresCheckpointStore } from '../postgres-checkpoint-store.js';
 import type { PostgresLogStore } from '../postgres-log-store.js';
 import { createPostgresStores } from '../postgres-stores.js';
 import { StoreUpkeep } from '../upkeep/store-upkeep.js';
-import { append, CLUSTER, command, loadedStoreAt, meta, N1, storeAt } from './log-stores.js';
+import { append, CLUSTER, command, meta, N1, storeAt } from './log-stores.js';
 import { gone, META, rowOf, version } from './row-database.js';
 
 export const SLACK_BYTES = 64 * 1024;
 const VALUE_BYTES = 1_000;
 
-/** The store of a process with standbys, whose data keeps its size while it is written, checkpointed and compacted. */
+/** A store whose data keeps its size while it is written, checkpointed and compacted. */
 export class BusyStore {
   lastIndex = 0;
   readonly checkpoints: PostgresCheckpointStore;
@@ -25,9 +25,7 @@ export class BusyStore {
   }
 
   static async open(url: string): Promise<BusyStore> {
-    const claimer = await loadedStoreAt(url);
-    await claimer.close();
-    const store = new BusyStore(storeAt(url, { nodeId: N1, clusterId: CLUSTER, claimedAs: claimer.owner }));
+    const store = new BusyStore(storeAt(url, { nodeId: N1, clusterId: CLUSTER }));
     await store.log.load();
     await store.work();
     return store;
