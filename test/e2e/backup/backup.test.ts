@@ -276,6 +276,14 @@ describe('a restore that must not be', () => {
     await expectRefusal(file, /already contains node data/, { databaseUrl: restored });
   });
 
+  it('is refused for a database and a data directory at once', async () => {
+    const data = join(directory, 'unwanted');
+    const targets = ['--database-url', await createDatabase(), '--data-dir', data];
+    const { code, stderr } = await runCli(NOWHERE, ['restore', file, ...targets, '--nodes=1', '--storage=embedded']);
+    expect({ code, isWritten: existsSync(data) }).toEqual({ code: 2, isWritten: false });
+    expect(stderr).toContain('--database-url and --data-dir');
+  });
+
   it('says which argument is missing, or wrong', async () => {
     expect((await runCli(NOWHERE, ['restore', file, '--node-id', 'n1'])).stderr).toMatch(/--cluster-id is missing/);
     expect((await runCli(NOWHERE, ['restore', join(directory, 'none')])).stderr).toMatch(/--node-id is missing/);

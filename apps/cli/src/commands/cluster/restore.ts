@@ -81,7 +81,7 @@ async function restore(file: string, flags: RestoreFlags, { command, output, cop
   const target = flags.dataDir === undefined || isOneNode ? targetOf(flags) : null;
   if (target === null) refuseSingleNodeFlags(flags);
   if (command.getOptionValueSource('databaseUrl') === 'cli' && !(target !== null && 'databaseUrl' in target))
-    output.note('warning: --database-url is not used; to restore one node into that database, leave out --data-dir');
+    throw usageError('--database-url and --data-dir name two stores: give only the one to restore into');
   const { json } = globalOptions(command);
   const startedAt = performance.now();
   const entry = serverEntry(flags.serverEntry);
