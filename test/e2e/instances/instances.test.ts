@@ -32,7 +32,7 @@ describe('an instance in the SDK', () => {
     await orders.election('e').campaign(1);
     for (const client of [billing, orders]) {
       await expect(client.lock('a').acquire({ waitMs: 0 })).rejects.toMatchObject({
-        message: expect.stringContaining(`instance "orders@${hostname()}[${process.pid}]"`),
+        message: expect.not.stringContaining('orders'),
         holder: { instance: expected },
       });
     }

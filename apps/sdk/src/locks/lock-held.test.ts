@@ -16,3 +16,16 @@ it.each([0, 100])('does not call a lock held that a lockAll only waits for (wait
   await held.release();
   await both;
 });
+
+it.each(['lock', 'timedLock'] as const)('keeps the holder of a %s out of the message', async (kind) => {
+  const cluster = await startVirtualCluster();
+  const [client, other] = [await cluster.connect(), await cluster.connect()];
+  await (kind === 'lock' ? other.lock('a') : other.timedLock('a', { ttlMs: 60_000 })).acquire({ owner: 'cart 7' });
+  const errors = Promise.all([0, 100].map((waitMs) => client.lock('a').acquire({ waitMs }).catch(Object)));
+  await cluster.advanceTime(1_000);
+  const message = `lock "a" is held by ${kind === 'lock' ? 'another client' : 'a timed hold'}`;
+  expect(await errors).toMatchObject([
+    { message, holder: { owner: 'cart 7' } },
+    { message: `timed out waiting: ${message}`, holder: { owner: 'cart 7' } },
+  ]);
+});

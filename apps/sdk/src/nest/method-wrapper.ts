@@ -5,20 +5,28 @@ import { callHolding, lockParameters, type HeldLock } from './locks/current-lock
 
 /** The property that holds the runtime. Nest quotes the symbol's description when the module is missing. */
 const RUNTIME = Symbol('LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test');
+const OVERRIDES = 'latchkey:overrides';
 export const NEEDS_MODULE =
   'needs an application that imports LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test';
 
 /** The method that each of this module's wrappers calls. */
 const originals = new WeakMap<object, object>();
 
+export type Method = {
+  readonly target: object;
+  readonly key: string | symbol;
+  readonly descriptor: PropertyDescriptor;
+};
+
 type MethodCall = {
   readonly runtime: LatchkeyRuntime;
+  readonly instance: object;
   readonly args: readonly unknown[];
   /** Calls the original method. */
   readonly proceed: (held: HeldLock, isCurrent?: () => boolean) => Promise<unknown>;
 };
 export type Around = (call: MethodCall) => Promise<unknown>;
-type Check = (runtime: LatchkeyRuntime, instance: object) => void;
+type Check = (runtime: LatchkeyRuntime) => void;
 
 export const labelOf = (target: object, key: string | symbol): string => `${target.constructor.name}.${String(key)}`;
 
@@ -41,19 +49,18 @@ function isMethod(prototype: object | null, key: string | symbol): boolean {
  * @param check runs when an application that provides the class starts
  */
 export function wrapMethod(
-  { target, key, descriptor }: { target: object; key: string | symbol; descriptor: PropertyDescriptor },
+  { target, key, descriptor }: Method,
   around: Around,
   check: Check = () => undefined,
 ): object {
   const original = descriptor.value as (...args: unknown[]) => unknown;
-  // Property injection also reaches request-scoped and lazily loaded providers, and keeps two applications in one process apart.
-  if (!Reflect.hasMetadata(RUNTIME, target)) Inject(LatchkeyRuntime)(target, RUNTIME);
+  if (!Reflect.hasMetadata(RUNTIME, target)) injectRuntime(target);
   Reflect.defineMetadata(RUNTIME, [...checksOf(target), check], target);
 
   async function wrapper(this: { [RUNTIME]?: unknown } | undefined, ...args: unknown[]): Promise<unknown> {
     const runtime = this?.[RUNTIME] ?? findRuntime(this);
     // A mock would resolve without calling the method.
-    if (!LatchkeyRuntime.isReal(runtime))
+    if (this === undefined || !LatchkeyRuntime.isReal(runtime))
       throw new Error(
         `${labelOf(target, key)} must be called on a provider or controller that Nest has built, and ${NEEDS_MODULE}`,
       );
@@ -61,7 +68,7 @@ export function wrapMethod(
       for (const index of lockParameters(target, key)) args[index] = held;
       return callHolding({ held, isCurrent, label: labelOf(target, key) }, () => original.apply(this, args));
     };
-    return around({ runtime, args, proceed });
+    return around({ runtime, instance: this, args, proceed });
   }
 
   Object.defineProperties(wrapper, { name: { value: original.name }, length: { value: original.length } });
@@ -78,18 +85,54 @@ export function isOutermost(wrapper: object, target: object, key: string | symbo
   return method !== undefined;
 }
 
-/** Whether a subclass replaces the method with one that neither has a decorator of this module nor calls `super`. */
-export function isReplaced(instance: object, target: object, key: string | symbol): boolean {
-  const method: () => unknown = Reflect.get(Object.getPrototypeOf(instance), key);
-  return method !== Reflect.get(target, key) && !originals.has(method) && !/super/i.test(String(method));
+/**
+ * Has `wrap` called once for each override of the method that an application builds, because a decorator does not reach it.
+ * An override that calls `super` is left alone: it has chosen which part of its work the decorator covers.
+ */
+export function onOverride({ target, key }: Method, wrap: (override: Method) => void): void {
+  const seen = new WeakSet<object>();
+  const visit = (prototype: object): void => {
+    if (!target.isPrototypeOf(prototype) || seen.has(prototype)) return;
+    seen.add(prototype);
+    visit(Object.getPrototypeOf(prototype));
+    const descriptor = Object.getOwnPropertyDescriptor(prototype, key);
+    if (typeof descriptor?.value !== 'function' || callsSuper(descriptor.value)) return;
+    wrap({ target: prototype, key, descriptor });
+    Object.defineProperty(prototype, key, descriptor);
+  };
+  Reflect.defineMetadata(OVERRIDES, [...visitorsOf(target), visit], target);
+}
+
+function callsSuper(method: object): boolean {
+  const original = originals.get(method);
+  // A compiler may rename it, as to `_super` or `__superGet`.
+  return original === undefined ? /super/i.test(Function.prototype.toString.call(method)) : callsSuper(original);
+}
+
+const visitorsOf = (target: object): readonly ((prototype: object) => void)[] =>
+  Reflect.getMetadata(OVERRIDES, target) ?? [];
+
+/** Property injection also reaches request-scoped and lazily loaded providers, and keeps two applications in one process apart. */
+function injectRuntime(target: object): void {
+  Inject(LatchkeyRuntime)(target, RUNTIME);
+  Object.defineProperty(target, RUNTIME, {
+    set(this: object, runtime: unknown): void {
+      adopt(this, runtime);
+    },
+  });
+}
+
+/** Runs as soon as Nest has built the instance, because a route keeps the method that it finds before any hook. */
+function adopt(instance: object, runtime: unknown): void {
+  Reflect.defineProperty(instance, RUNTIME, { value: runtime, configurable: true, writable: true });
+  for (const visit of visitorsOf(instance)) visit(Object.getPrototypeOf(instance));
 }
 
 /** Gives an instance its runtime, because Nest injects no properties into the result of `useFactory` or `useValue`. */
 export function bindRuntime(instance: object, runtime: LatchkeyRuntime): void {
   const checks = checksOf(instance);
-  if (checks.length > 0)
-    Reflect.defineProperty(instance, RUNTIME, { value: runtime, enumerable: false, configurable: true });
-  for (const check of checks) check(runtime, instance);
+  if (checks.length > 0) adopt(instance, runtime);
+  for (const check of checks) check(runtime);
 }
 
 const checksOf = (target: object): readonly Check[] => Reflect.getMetadata(RUNTIME, target) ?? [];

@@ -69,5 +69,13 @@ const HALF_JOB_REASONS: readonly Reason[] = [
   },
 ];
 
+const HOLDER_REASON: Reason = {
+  why: 'the message of a LockHeldError leaves the holder to its field',
+  matches: ({ path, older, newer }) =>
+    path.at(-1) === 'message' &&
+    says(older, /is held by .*fencing token/) &&
+    says(newer, /is held by another (client|caller of this client)"$/),
+};
+
 /** The intended differences between the previous release and this build. Each has its line in the changelog. */
-export const REASONS: readonly Reason[] = [...SECRET_REASONS, ...HALF_JOB_REASONS];
+export const REASONS: readonly Reason[] = [...SECRET_REASONS, ...HALF_JOB_REASONS, HOLDER_REASON];

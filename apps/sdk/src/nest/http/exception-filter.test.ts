@@ -31,7 +31,10 @@ it('responds with 409 for a held lock and 503 for an unavailable cluster, and lo
   expect(await get(2)).toEqual([200, null, { id: '2' }]);
   await cluster.partition(app.get(Latchkey));
   expect(await get(2)).toEqual([503, '1', expect.objectContaining({ code: 'UNAVAILABLE' })]);
-  expect(logged).toEqual([expect.stringContaining('"billing"'), expect.stringContaining('partitioned')]);
+  expect(logged).toEqual([
+    expect.stringMatching(/owner "billing".* instance ".+@/),
+    expect.stringContaining('partitioned'),
+  ]);
   await cluster.heal();
 });
 

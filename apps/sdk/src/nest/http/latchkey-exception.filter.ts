@@ -1,4 +1,6 @@
 import type { ServerResponse } from 'node:http';
+import type { WireQueueEntry } from '@latchkey/contracts';
+import { instanceText } from '@latchkey/text';
 import { Catch, HttpException, HttpStatus, type ArgumentsHost, type ExceptionFilter } from '@nestjs/common';
 import { throwError } from 'rxjs';
 import {
@@ -15,6 +17,7 @@ import { isRefusalOfFenceSql } from '../../fencing/fence-sql.js';
 import { logger } from '../logging.js';
 
 const RETRY_AFTER_SECONDS = '1';
+const MAX_LOGGED_OWNER_CHARACTERS = 200;
 const LOST = 'the lock was lost to another caller';
 
 type Body = { readonly statusCode: number; readonly code: string; readonly message: string };
@@ -45,8 +48,8 @@ export class LatchkeyExceptionFilter implements ExceptionFilter<LatchkeyError> {
   // oxlint-disable-next-line typescript/no-explicit-any -- as in Nest's own interface, so that an override may return this result as any type
   catch(error: LatchkeyError, host: ArgumentsHost): any {
     const body = bodyOf(error);
-    // The full message names holders, leases and endpoints, which the application's clients must not see.
-    logger.warn(`${body.statusCode}: ${error.message}`);
+    // The application's clients must not see holders, leases or endpoints.
+    logger.warn(`${body.statusCode}: ${error.message}${error instanceof LockHeldError ? holderText(error) : ''}`);
     switch (host.getType<string>()) {
       case 'http':
         return respond(host, body, error.hasRun === true);
@@ -64,6 +67,15 @@ export class LatchkeyExceptionFilter implements ExceptionFilter<LatchkeyError> {
         return undefined;
     }
   }
+}
+
+/** Quoted, because another client chose these texts. */
+function holderText({ details }: LockHeldError): string {
+  const holder: Partial<WireQueueEntry> | null = details['holder'] ?? null;
+  if (holder === null) return '';
+  const { owner = null, instance = null, fencingToken } = holder;
+  const where = instance === null ? '' : `, instance ${JSON.stringify(instanceText(instance))}`;
+  return ` (owner ${JSON.stringify(owner).slice(0, MAX_LOGGED_OWNER_CHARACTERS)}, fencing token ${fencingToken}${where})`;
 }
 
 /** @param hasRun a method that has run must not invite a retry */

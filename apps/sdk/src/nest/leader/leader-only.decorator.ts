@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from '../../errors/latchkey-error.js';
 import { optionCheck, FLAG } from '../../options/option-checks.js';
 import { PROGRESS_TIMEOUT } from '../../jobs/progress.js';
-import { labelOf, wrapMethod } from '../method-wrapper.js';
-import { addTrigger } from '../triggers.js';
+import { labelOf, onOverride, wrapMethod, type Method } from '../method-wrapper.js';
+import { addTrigger, triggersOf, type Trigger } from '../triggers.js';
 
 export type LeaderOnlyOptions = {
   /**
@@ -36,9 +36,16 @@ export function LeaderOnly(name: string, options: LeaderOnlyOptions = {}): Metho
   return (target, key, descriptor) => {
     const startEarly = options.startEarly ?? false;
     const limit = { progressTimeoutMs: options.progressTimeoutMs };
-    addTrigger(target, key, { decorator: 'LeaderOnly', name, autoStart: options.autoStart, startEarly, limit });
-    wrapMethod({ target, key, descriptor }, ({ runtime, proceed }) =>
-      runtime.campaign(name).ifLeading(labelOf(target, key), proceed, limit),
-    );
+    const trigger: Trigger = { decorator: 'LeaderOnly', name, autoStart: options.autoStart, startEarly, limit };
+    addTrigger(target, key, trigger);
+    const wrap = (method: Method): object =>
+      wrapMethod(method, ({ runtime, proceed }) =>
+        runtime.campaign(name).ifLeading(labelOf(method.target, key), proceed, limit),
+      );
+    wrap({ target, key, descriptor });
+    onOverride({ target, key, descriptor }, (override) => {
+      // An override with triggers of its own has none of these.
+      if (triggersOf(override.target, String(key)).includes(trigger)) wrap(override);
+    });
   };
 }

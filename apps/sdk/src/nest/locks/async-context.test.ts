@@ -139,7 +139,7 @@ describe('a call of a @Locked method that is not granted', () => {
     for (const { error } of waiters) {
       expect(error).toBeInstanceOf(LockHeldError);
       expect(error).toMatchObject({ holder: { owner: 'Orders.write' }, details: { name: 'orders/7' } });
-      expect(String(error)).toMatch(/lock "orders\/7".* is held by "Orders.write"/);
+      expect(String(error)).toMatch(/lock "orders\/7".* is held by another /);
     }
     expect(waiters.map(({ error }) => String(error).includes('this client'))).toEqual([false, false, true, false]);
     gate.open();

@@ -11,7 +11,7 @@ import { shuttingDown } from '../../locks/lock-waits.js';
 import { CHECKED_LATER, FLAG, optional, optionCheck, type Rules } from '../../options/option-checks.js';
 import { childController } from '../../waiting/races.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
-import { isReplaced, labelOf, whyNoMethod, wrapMethod, type Around } from '../method-wrapper.js';
+import { labelOf, onOverride, whyNoMethod, wrapMethod, type Around, type Method } from '../method-wrapper.js';
 import { justUsed, noteGranted, noteWait } from './crowded-pools.js';
 import { isHoldingLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
@@ -51,10 +51,18 @@ export type LockedOptions = {
   readonly owner?: unknown;
 };
 
-const WARNINGS = {
-  override: 'without its lock; decorate the override too',
-  stream: 'returned a stream, which is read after its lock is released; read it in the method if that needs the lock',
-} as const;
+const STREAM_WARNING =
+  'returned a stream, which is read after its lock is released; read it in the method if that needs the lock';
+/** On a prototype and key: the nearest class with its own `@Locked` for that method. */
+const DECLARED_BY = 'latchkey:lockedBy';
+
+type Declared = {
+  readonly name: Names | FromArguments<Names>;
+  readonly options: LockedOptions;
+  readonly maxHoldMs: number | undefined;
+  /** The prototypes whose overrides have inherited the lock. */
+  readonly heirs: object[];
+};
 
 const KNOWN_OPTIONS: Rules<LockedOptions> = {
   fence: optional(
@@ -81,71 +89,83 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
   optionCheck<LockedOptions>('@Locked', KNOWN_OPTIONS)(given);
   checkKind(Array.isArray(name), given);
   checkValues(name, given);
-  const { waitMs = 30_000, deadlockTimeoutMs = 5_000, weight } = given;
+  const { deadlockTimeoutMs = 5_000 } = given;
   const maxHoldMs = checkMaxHold('@Locked', given.maxHoldMs);
-  const options = { ...given, deadlockTimeoutMs };
   return (target, key, descriptor) => {
     const problem = whyNoMethod('Locked', target, key);
     if (problem !== null) throw new TypeError(problem);
-    const label = labelOf(target, key);
-    const namesOf = namer(name, label);
+    const declared: Declared = { name, options: { ...given, deadlockTimeoutMs }, maxHoldMs, heirs: [] };
+    lockMethod({ target, key, descriptor }, declared);
     declareLocks(target, name);
-    const { owner = label } = given;
-    let wasCalled = false;
-    const around: Around = async ({ runtime, args, proceed }) => {
-      // The start has not seen a module that is loaded lazily.
-      if (!wasCalled) hookPg(runtime.transactionSources);
-      wasCalled = true;
-      const acquire = acquireOptions({ owner, waitMs, maxHoldMs, weight }, runtime, args);
-      let hasRun = false;
-      const work = (held: FencedContext): Promise<unknown> => {
-        hasRun = true;
-        return callMethod(proceed, held);
-      };
-      const names = namesOf(args);
-      const list = [names].flat();
-      const transactions = new CallTransactions(runtime.transactionSources, args);
-      const outer = outerEnclosure(wrapper);
-      const possible = outer || transactions.isShown ? transactions.possible : justUsed(transactions.possible);
-      const database = fenceOf(runtime, options, label);
-      // A second connection would wait for the caller's rows, or for a pool that the waiting callers have emptied.
-      const fence = database && (transactions.runnerOf(database) ?? database);
-      const run = (outlast: Outlast, isShared: boolean): Promise<unknown> => {
-        const handle = handleOf(runtime.client, names, isShared ? { ...options, reentrant: true } : options, fence);
-        const running = runOrMakeRoom(handle, { names: list, possible }, acquire, (held) =>
-          outlast(held.lock, () => work(held)),
-        );
-        return runtime.work.track(label, running).catch((error: unknown) => {
-          throw hasRun ? error : namingLock(error, runtime, handle);
-        });
-      };
-      // Holders that overlap anyway protect no write.
-      const result = await (options.mode === 'read' || (options.permits ?? 1) > 1
-        ? run((_lock, method) => method(), false)
-        : runOutlasting(
-            {
-              label,
-              names: list,
-              waitMs,
-              isReentrant: options.reentrant === true,
-              transactions,
-              outer,
-            },
-            run,
-          ));
-      if (!hasRun)
-        throw new Error(`${label} did not run, because Latchkey is a mock; import LatchkeyTestingModule instead`);
-      if (isUnreadStream(result)) runtime.warnOnce(`${label} ${WARNINGS.stream}`);
-      return result;
-    };
-    const wrapper = wrapMethod({ target, key, descriptor }, around, (runtime, instance) => {
-      if (isReplaced(instance, target, key))
-        runtime.warnOnce(`${labelOf(instance, key)} overrides ${label} ${WARNINGS.override}`);
-      fenceOf(runtime, options, label);
-      hookPg(runtime.transactionSources);
+    Reflect.defineMetadata(DECLARED_BY, target, target, key);
+    onOverride({ target, key, descriptor }, (override) => {
+      if (Reflect.getMetadata(DECLARED_BY, override.target, key) !== target) return;
+      declared.heirs.push(override.target);
+      lockMethod(override, declared);
     });
-    outlastDecorators(wrapper, target, key);
   };
+}
+
+function lockMethod({ target, key, descriptor }: Method, declared: Declared): void {
+  const label = labelOf(target, key);
+  const namesOf = namer(declared.name, label);
+  const { maxHoldMs, heirs } = declared;
+  const { waitMs = 30_000, weight, owner = label } = declared.options;
+  let wasCalled = false;
+  const around: Around = async ({ runtime, instance, args, proceed }) => {
+    // Another decorator can hide an override's call of `super`, which must not wait for the override's lock.
+    const isSuperCall = heirs.some((heir) => target.isPrototypeOf(heir) && heir.isPrototypeOf(instance));
+    const options = isSuperCall ? { ...declared.options, reentrant: true } : declared.options;
+    // The start has not seen a module that is loaded lazily.
+    if (!wasCalled) hookPg(runtime.transactionSources);
+    wasCalled = true;
+    const acquire = acquireOptions({ owner, waitMs, maxHoldMs, weight }, runtime, args);
+    let hasRun = false;
+    const work = (held: FencedContext): Promise<unknown> => {
+      hasRun = true;
+      return callMethod(proceed, held);
+    };
+    const names = namesOf(args);
+    const list = [names].flat();
+    const transactions = new CallTransactions(runtime.transactionSources, args);
+    const outer = outerEnclosure(wrapper);
+    const possible = outer || transactions.isShown ? transactions.possible : justUsed(transactions.possible);
+    const database = fenceOf(runtime, options, label);
+    // A second connection would wait for the caller's rows, or for a pool that the waiting callers have emptied.
+    const fence = database && (transactions.runnerOf(database) ?? database);
+    const run = (outlast: Outlast, isShared: boolean): Promise<unknown> => {
+      const handle = handleOf(runtime.client, names, isShared ? { ...options, reentrant: true } : options, fence);
+      const running = runOrMakeRoom(handle, { names: list, possible }, acquire, (held) =>
+        outlast(held.lock, () => work(held)),
+      );
+      return runtime.work.track(label, running).catch((error: unknown) => {
+        throw hasRun ? error : namingLock(error, runtime, handle);
+      });
+    };
+    // Holders that overlap anyway protect no write.
+    const result = await (options.mode === 'read' || (options.permits ?? 1) > 1
+      ? run((_lock, method) => method(), false)
+      : runOutlasting(
+          {
+            label,
+            names: list,
+            waitMs,
+            isReentrant: options.reentrant === true,
+            transactions,
+            outer,
+          },
+          run,
+        ));
+    if (!hasRun)
+      throw new Error(`${label} did not run, because Latchkey is a mock; import LatchkeyTestingModule instead`);
+    if (isUnreadStream(result)) runtime.warnOnce(`${label} ${STREAM_WARNING}`);
+    return result;
+  };
+  const wrapper = wrapMethod({ target, key, descriptor }, around, (runtime) => {
+    fenceOf(runtime, declared.options, label);
+    hookPg(runtime.transactionSources);
+  });
+  outlastDecorators(wrapper, target, key);
 }
 
 function acquireOptions(

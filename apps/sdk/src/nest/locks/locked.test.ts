@@ -138,20 +138,6 @@ describe('@Locked', () => {
 });
 
 describe('a lock that may end before its work', () => {
-  it('is reported for an override that takes no lock', async () => {
-    class Unlocked extends Orders {
-      override async held() {
-        return false;
-      }
-      override async read(id: number, work: Work) {
-        return super.read(id, work);
-      }
-      @Locked('other') override async print() {}
-    }
-    await startReplica({ providers: [Unlocked] });
-    expect(logged).toEqual([expect.stringContaining('Unlocked.held overrides Orders.held without its lock')]);
-  });
-
   it('is reported if the method returns a stream that has no data yet', async () => {
     const orders = await startOrders();
     await orders.update(1, () => new StreamableFile(Buffer.from('ready')));
