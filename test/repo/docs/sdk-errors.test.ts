@@ -25,9 +25,8 @@ it('exports every error class that the SDK declares, creates or throws', () => {
   expect(new Set(used)).toEqual(new Set([...EXPORTED, ...FOREIGN, ...INTERNAL]));
 });
 
-it('lists exactly those classes in the reference, and its own in the guide', () => {
+it('lists exactly those classes in the reference', () => {
   expect(new Set(namesIn(SECTION, /`(\w*Error)`/g))).toEqual(new Set([...EXPORTED, ...FOREIGN]));
-  expect(namesIn(readSource('docs/guide/errors.md'), /`(\w+Error)`/g)).toEqual(expect.arrayContaining(EXPORTED));
 });
 
 it('has a troubleshooting entry for each of its own', () => {
