@@ -23,7 +23,7 @@ it('replaces a released pair under load, returns to it and upgrades again', asyn
 
   for (const { version, entry, settings } of [HELD, OLD, NEW]) {
     for (const [at, { program, port }] of pair.entries()) {
-      expect(await program.stop()).toMatchObject({ code: 0 });
+      expect(await program.stop()).toBe(0);
       await load.progress();
       pair[at] = await PairProcess.start(url, { ...settings, LATCHKEY_CLIENT_PORT: String(port) }, { entry });
       await load.progress();
