@@ -16,6 +16,8 @@ export type Method = {
   readonly target: object;
   readonly key: string | symbol;
   readonly descriptor: PropertyDescriptor;
+  /** Whether the decorator stands on a method that this one overrides. */
+  readonly isOverride?: boolean;
 };
 
 type MethodCall = {
@@ -49,7 +51,7 @@ function isMethod(prototype: object | null, key: string | symbol): boolean {
  * @param check runs when an application that provides the class starts
  */
 export function wrapMethod(
-  { target, key, descriptor }: Method,
+  { target, key, descriptor, isOverride = false }: Method,
   around: Around,
   check: Check = () => undefined,
 ): object {
@@ -59,13 +61,15 @@ export function wrapMethod(
 
   async function wrapper(this: { [RUNTIME]?: unknown } | undefined, ...args: unknown[]): Promise<unknown> {
     const runtime = this?.[RUNTIME] ?? findRuntime(this);
+    // A test double must behave the same whether or not an earlier application has had its class wrapped.
+    if (isOverride && this !== undefined && !LatchkeyRuntime.isReal(runtime)) return original.apply(this, args);
     // A mock would resolve without calling the method.
     if (this === undefined || !LatchkeyRuntime.isReal(runtime))
       throw new Error(
         `${labelOf(target, key)} must be called on a provider or controller that Nest has built, and ${NEEDS_MODULE}`,
       );
     const proceed = (held: HeldLock, isCurrent?: () => boolean): Promise<unknown> => {
-      for (const index of lockParameters(target, key)) args[index] = held;
+      for (const index of lockParameters(target, key, isOverride)) args[index] = held;
       return callHolding({ held, isCurrent, label: labelOf(target, key) }, () => original.apply(this, args));
     };
     return around({ runtime, instance: this, args, proceed });
@@ -87,7 +91,7 @@ export function isOutermost(wrapper: object, target: object, key: string | symbo
 
 /**
  * Has `wrap` called once for each override of the method that an application builds, because a decorator does not reach it.
- * An override that calls `super` is left alone: it has chosen which part of its work the decorator covers.
+ * An override that calls that method through `super` is left alone: it has chosen which part of its work the decorator covers.
  */
 export function onOverride({ target, key }: Method, wrap: (override: Method) => void): void {
   const seen = new WeakSet<object>();
@@ -96,17 +100,21 @@ export function onOverride({ target, key }: Method, wrap: (override: Method) => 
     seen.add(prototype);
     visit(Object.getPrototypeOf(prototype));
     const descriptor = Object.getOwnPropertyDescriptor(prototype, key);
-    if (typeof descriptor?.value !== 'function' || callsSuper(descriptor.value)) return;
-    wrap({ target: prototype, key, descriptor });
+    if (typeof descriptor?.value !== 'function' || callsSuper(descriptor.value, key)) return;
+    wrap({ target: prototype, key, descriptor, isOverride: true });
     Object.defineProperty(prototype, key, descriptor);
   };
   Reflect.defineMetadata(OVERRIDES, [...visitorsOf(target), visit], target);
 }
 
-function callsSuper(method: object): boolean {
+/** `super.name`, `super[…]`, or the helper with the name in quotes that esbuild puts in their place for an older target. */
+const SUPER_MEMBER = /\bsuper\s*(?:\[|\.\s*([$\p{ID_Continue}]+))|__superGet\([^"]*"([^"]*)"/gu;
+
+function callsSuper(method: object, key: string | symbol): boolean {
   const original = originals.get(method);
-  // A compiler may rename it, as to `_super` or `__superGet`.
-  return original === undefined ? /super/i.test(Function.prototype.toString.call(method)) : callsSuper(original);
+  if (original !== undefined) return callsSuper(original, key);
+  const members = Function.prototype.toString.call(method).matchAll(SUPER_MEMBER);
+  return Array.from(members).some(([, name, quoted]) => (name ?? quoted ?? key) === key);
 }
 
 const visitorsOf = (target: object): readonly ((prototype: object) => void)[] =>

@@ -4,7 +4,7 @@ import { Test } from '@nestjs/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../../test/support/eventually.js';
 import { Latchkey, LockHeldError } from '../index.js';
-import { LatchkeyModule, LeaderOnly, Locked } from './index.js';
+import { CurrentLock, LatchkeyModule, LeaderOnly, Locked, type HeldLock } from './index.js';
 import { cluster, logged, startReplica, useReplicas } from './test-support/replicas.js';
 
 useReplicas();
@@ -96,6 +96,44 @@ describe('an override of a @Locked method', () => {
     }
     await (await cluster.connect()).lock('stock').acquire();
     expect(await locksDuringCall(Patient)).toEqual(['busy']);
+  });
+
+  it('takes them if its only mention of super is not a call of that method', async () => {
+    class Supervised extends Orders {
+      supervisor = false;
+      override pay(_id: number, client: Latchkey): Promise<string[]> {
+        this.supervisor = super.isPrototypeOf(client);
+        return heldLocks(client);
+      }
+    }
+    expect(await locksDuringCall(Supervised)).toEqual(['orders/1', 'stock']);
+  });
+
+  it('gets the lock in the parameter that has @CurrentLock in the base class', async () => {
+    class Base {
+      @Locked('tokens') async token(@CurrentLock() _lock?: HeldLock): Promise<number | undefined> {
+        return 0;
+      }
+    }
+    class Tokens extends Base {
+      override async token(lock?: HeldLock): Promise<number | undefined> {
+        return lock?.fencingToken;
+      }
+    }
+    expect(await (await startReplica({ providers: [Tokens] })).get(Tokens).token()).toBeGreaterThan(0);
+  });
+
+  it('runs as a test double without the module, also after an application has built its class', async () => {
+    class Fake extends Orders {
+      override async pay(): Promise<string[]> {
+        return ['fake'];
+      }
+    }
+    await startReplica({ providers: [Fake] });
+    const mocked = await Test.createTestingModule({ providers: [Fake] })
+      .useMocker(() => ({}))
+      .compile();
+    expect([await new Fake().pay(), await mocked.get(Fake).pay()]).toEqual([['fake'], ['fake']]);
   });
 
   it('shares them with a call of super that another decorator hides', async () => {

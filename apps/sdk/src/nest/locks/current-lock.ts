@@ -52,8 +52,8 @@ export function CurrentLock(): (target: object, key: string | symbol, index: num
     Reflect.defineMetadata(LOCK_PARAMETERS, [...lockParameters(target, key), index], target, key);
 }
 
-export const lockParameters = (target: object, key: string | symbol): readonly number[] =>
-  Reflect.getOwnMetadata(LOCK_PARAMETERS, target, key) ?? [];
+export const lockParameters = (target: object, key: string | symbol, inherits: boolean = false): readonly number[] =>
+  (inherits ? Reflect.getMetadata : Reflect.getOwnMetadata)(LOCK_PARAMETERS, target, key) ?? [];
 
 export const isHoldingLock = (): boolean => storage.getStore()?.held.signal.aborted === false;
 

@@ -106,7 +106,8 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
   };
 }
 
-function lockMethod({ target, key, descriptor }: Method, declared: Declared): void {
+function lockMethod(locked: Method, declared: Declared): void {
+  const { target, key } = locked;
   const label = labelOf(target, key);
   const namesOf = namer(declared.name, label);
   const { maxHoldMs, heirs } = declared;
@@ -161,7 +162,7 @@ function lockMethod({ target, key, descriptor }: Method, declared: Declared): vo
     if (isUnreadStream(result)) runtime.warnOnce(`${label} ${STREAM_WARNING}`);
     return result;
   };
-  const wrapper = wrapMethod({ target, key, descriptor }, around, (runtime) => {
+  const wrapper = wrapMethod(locked, around, (runtime) => {
     fenceOf(runtime, declared.options, label);
     hookPg(runtime.transactionSources);
   });
