@@ -65,6 +65,14 @@ describe('an async change listener', () => {
     expect(used).toEqual([4, 2, 4]);
   });
 
+  it('gets a candidate before its canary begins to bake', async () => {
+    const fleet = await Fleet.start();
+    const { live } = await fleet.add();
+    live.on('change', ({ value }): unknown => (value.max === 2 ? gate().passed : Promise.reject(new Error('no'))));
+    await fleet.set(2);
+    expect((await fleet.ended(await fleet.roll(3, { bakeMs: 2_000 }))).phase).toBe('aborted');
+  });
+
   it.each(['removed', 'closed'])('gets no waiting value once it is %s', async (end) => {
     const { fleet, live, used, open, remove } = await busyWithTwo();
     if (end === 'removed') remove();

@@ -75,6 +75,8 @@ export class LiveConfig<Value extends object> implements Disposable {
   #unsettledCount = 0;
   /** While the stored settings are not in use, the last proof from before that. */
   #staleSinceMs: number | null;
+  /** Resolves when the listeners that were busy at the last change have had their turn. */
+  #announced: Promise<unknown> = Promise.resolve();
   #closed = false;
 
   constructor(
@@ -103,7 +105,8 @@ export class LiveConfig<Value extends object> implements Disposable {
     });
     const value = (this.#value = this.#createValue(start));
     const candidateFailed = (error: unknown): void => this.#candidateFailed(error);
-    this.#views = new CandidateViews({ source, hooks, value, sleeps, candidateFailed }, first);
+    const announced = (): Promise<unknown> => this.#announced;
+    this.#views = new CandidateViews({ source, hooks, value, sleeps, candidateFailed, announced }, first);
     const reader = { report: () => this.#report(), participant: this.#views, close: this.#onAbort };
     this.#registration = options.report === false ? null : readers.add(reader, this.#label);
     this.#published = { namespaces: parts.namespaces, path: parts.path, staleMs: () => this.staleMs };
@@ -311,6 +314,7 @@ export class LiveConfig<Value extends object> implements Disposable {
     };
     const earlier = this.#changes.running;
     const calls = this.#changes.call({ value, revision }).map((call) => call.then(() => null, failed));
+    this.#announced = Promise.all(earlier);
     void this.#listeners.follow(calls, earlier);
   }
 

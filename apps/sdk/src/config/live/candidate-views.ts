@@ -13,6 +13,8 @@ type ViewParts<Value extends object> = {
   readonly value: LiveValue<Value>;
   readonly sleeps: Sleeps;
   readonly candidateFailed: (error: unknown) => void;
+  /** Resolves when each `change` listener has been called with the value. A bake must not begin before that. */
+  readonly announced?: () => Promise<unknown>;
 };
 
 /**
@@ -111,11 +113,12 @@ export class CandidateViews<Value extends object> implements RolloutParticipant 
     }
   }
 
-  adopt(candidate: CanaryCandidate): Promise<void> {
+  async adopt(candidate: CanaryCandidate): Promise<void> {
     this.#candidates = [...this.#candidates, candidate];
     this.#isCanary = true;
     this.#readAgain();
-    return new Promise((resolve) => this.#adoptions.set(candidate, resolve));
+    await new Promise<void>((resolve) => this.#adoptions.set(candidate, resolve));
+    await this.parts.announced?.();
   }
 
   release(candidate: CanaryCandidate): void {
