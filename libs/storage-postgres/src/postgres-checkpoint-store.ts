@@ -7,12 +7,14 @@ import {
   type SnapshotInstallation,
   type SnapshotStaging,
 } from '@latchkey/replica';
+import { codeOf } from '@latchkey/text';
 import type { ClientBase, QueryConfig, QueryResultRow } from 'pg';
 import { excuseIfReplaced, refusalOf, writeCheckpoint, type Writer } from './checkpoint/checkpoint-save.js';
 import { readRecord } from './checkpoint/checkpoint-record.js';
 import { BEGIN_VIEW, PostgresCheckpointView } from './checkpoint/checkpoint-view.js';
 import { shownAddress } from './connection/link/database-address.js';
 import { moveBase } from './log/log-compaction.js';
+import { INSUFFICIENT_PRIVILEGE } from './log/log-segments.js';
 import { PageVacuum } from './checkpoint/page-vacuum.js';
 import { storeFailure, type FailureStage } from './connection/postgres-failure.js';
 import type { PostgresLogStore } from './postgres-log-store.js';
@@ -85,11 +87,16 @@ export class PostgresCheckpointStore implements CheckpointStore {
     return this.lookups.read(keys, this.writer());
   }
 
-  /** Runs a short query between checkpoints, which saves its caller a connection. */
-  async select<Row extends QueryResultRow>(query: QueryConfig): Promise<readonly Row[]> {
-    let rows: readonly Row[] = [];
+  /** Runs a short query between checkpoints, which saves its caller a connection. Null if the role may not run it. */
+  async select<Row extends QueryResultRow>(query: QueryConfig): Promise<readonly Row[] | null> {
+    let rows: readonly Row[] | null = null;
     await this.onConnection(async (client) => {
-      ({ rows } = await client.query<Row>(query));
+      try {
+        ({ rows } = await client.query<Row>(query));
+      } catch (error) {
+        // A failure would discard the connection, and other clients may take its slot.
+        if (codeOf(error) !== INSUFFICIENT_PRIVILEGE) throw error;
+      }
     });
     return rows;
   }

@@ -45,3 +45,13 @@ it.each([
   await queryOnce(superuserUrl, statements.replaceAll('$role', new URL(url).username));
   await useStore(url);
 });
+
+it('keeps its connection for checkpoints if it may not list the sessions', async () => {
+  const { url, superuserUrl } = await createManagedDatabase();
+  await queryOnce(superuserUrl, 'REVOKE ALL ON pg_stat_activity FROM PUBLIC');
+  const { checkpoints, upkeep } = await BusyStore.open(url);
+  const session = (): Promise<unknown> => checkpoints.select({ text: 'SELECT pg_backend_pid()' });
+  const before = await session();
+  await Promise.allSettled([upkeep.runRound()]);
+  expect(await session()).toEqual(before);
+});

@@ -14,7 +14,7 @@ import { send } from '../connection/statements/statement-batch.js';
  */
 const EMPTY_LOCK_TIMEOUT_MS = 50;
 const LOCK_NOT_AVAILABLE = '55P03';
-const INSUFFICIENT_PRIVILEGE = '42501';
+export const INSUFFICIENT_PRIVILEGE = '42501';
 
 /** A cut of the log, which every snapshot sees whose horizon has reached `xid`. */
 type Cut = { readonly through: number; readonly xid: number };

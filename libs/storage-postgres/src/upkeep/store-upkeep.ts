@@ -61,7 +61,9 @@ export class StoreUpkeep {
 
   /** Costs one statement unless a table is bloated. @throws LogStoreError */
   async runRound(): Promise<void> {
-    const { holders, nextXid } = await this.survey();
+    const survey = await this.survey();
+    if (survey === null) return;
+    const { holders, nextXid } = survey;
     const { last, beforeLast } = this.xids;
     this.xids = { last: nextXid, beforeLast: last };
     // It takes two rounds to tell a long transaction from a replica, which reports its horizon only every 10 s.
@@ -87,15 +89,18 @@ export class StoreUpkeep {
     if (!this.isClosed) this.timer?.refresh();
   }
 
-  private async survey(): Promise<Survey> {
+  /** Null if the server hides its sessions from this role. */
+  private async survey(): Promise<Survey | null> {
     const { nodeId } = this.logStore.options;
     // Beside an old write, even the node's short statements have an old horizon. Only a view lasts.
     const own = sessionNames(nodeId).filter((name) => name !== sessionName(nodeId, 'view'));
-    const [survey] = await this.checkpoints.select<Survey>({
+    const rows = await this.checkpoints.select<Survey>({
       name: 'latchkey-survey-1',
       text: SURVEY,
       values: [own.map(markOf)],
     });
+    if (rows === null) return null;
+    const [survey] = rows;
     invariant(survey !== undefined, 'the database returned no survey');
     for (const [at, space] of this.spaces.entries()) space.sizeBytes = survey.sizes[at] ?? 0;
     return survey;
