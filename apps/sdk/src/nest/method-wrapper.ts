@@ -104,7 +104,15 @@ export function onOverride({ target, key }: Method, wrap: (override: Method) => 
     wrap({ target: prototype, key, descriptor, isOverride: true });
     Object.defineProperty(prototype, key, descriptor);
   };
-  Reflect.defineMetadata(OVERRIDES, [...visitorsOf(target), visit], target);
+  const visitInstance = (instance: object): void => {
+    const prototype: object = Object.getPrototypeOf(instance);
+    visit(prototype);
+    // A constructor can bind the override before it is wrapped.
+    const [own, method]: (() => unknown)[] = [Reflect.get(instance, key), Reflect.get(prototype, key)];
+    if (method !== undefined && own?.name === `bound ${method.name}` && own.length === method.length)
+      Reflect.set(instance, key, method.bind(instance));
+  };
+  Reflect.defineMetadata(OVERRIDES, [...visitorsOf(target), visitInstance], target);
 }
 
 /** `super.name`, `super[…]`, or the helper with the name in quotes that esbuild puts in their place for an older target. */
@@ -117,7 +125,7 @@ function callsSuper(method: object, key: string | symbol): boolean {
   return Array.from(members).some(([, name, quoted]) => (name ?? quoted ?? key) === key);
 }
 
-const visitorsOf = (target: object): readonly ((prototype: object) => void)[] =>
+const visitorsOf = (target: object): readonly ((instance: object) => void)[] =>
   Reflect.getMetadata(OVERRIDES, target) ?? [];
 
 /** Property injection also reaches request-scoped and lazily loaded providers, and keeps two applications in one process apart. */
@@ -133,7 +141,7 @@ function injectRuntime(target: object): void {
 /** Runs as soon as Nest has built the instance, because a route keeps the method that it finds before any hook. */
 function adopt(instance: object, runtime: unknown): void {
   Reflect.defineProperty(instance, RUNTIME, { value: runtime, configurable: true, writable: true });
-  for (const visit of visitorsOf(instance)) visit(Object.getPrototypeOf(instance));
+  for (const visit of visitorsOf(instance)) visit(instance);
 }
 
 /** Gives an instance its runtime, because Nest injects no properties into the result of `useFactory` or `useValue`. */

@@ -58,6 +58,16 @@ describe('an override of a @Locked method', () => {
     expect(logged).toEqual([]);
   });
 
+  it('takes them if its constructor has bound it', async () => {
+    class Bound extends withOverride() {
+      constructor() {
+        super();
+        this.pay = this.pay.bind(this);
+      }
+    }
+    expect(await locksDuringCall(Bound)).toEqual(['orders/1', 'stock']);
+  });
+
   it('takes them as a route', async () => {
     const client = await cluster.connect();
     class Base {
