@@ -22,6 +22,6 @@ export async function start(
     onRemoved: () => undefined,
   });
   onTestFinished(() => node.stop());
-  await node.clusterNode.replica.readBarrier();
+  await expect.poll(() => node.clusterNode.hasCaughtUp).toBe(true);
   return { url: node.url, log };
 }
