@@ -53,8 +53,8 @@ async function post({ url }: Replica, path: string, body: object = {}): Promise<
   return { status: response.status, ...((await response.json()) as { id: number }) };
 }
 
-async function configure(key: string, value: number): Promise<void> {
-  await admin.config('orders').set(key, value);
+async function configure(key: string, value: number, force = false): Promise<void> {
+  await admin.config('orders').set(key, value, { force });
   for (const { process } of replicas) await process.printed(new RegExp(`"${key}":${value}}`));
 }
 
@@ -76,7 +76,7 @@ describe('examples/nest-orders on two replicas and three nodes', () => {
   it('is healthy, follows a valid limit and ignores an invalid one', async () => {
     await expect.poll(async () => (await fetch(`${replicas[0].url}/health`)).status).toBe(200);
     await configure('maxTotal', 50);
-    await configure('maxTotal', -1);
+    await configure('maxTotal', -1, true);
     for (const replica of replicas) {
       await replica.process.printed(/keeps its last good value/);
       expect(await post(replica, '', { total: 51 })).toMatchObject({

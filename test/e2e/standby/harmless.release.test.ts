@@ -80,7 +80,7 @@ describe('a process with the wrong encryption key', () => {
     for (const name of ['pin', 'other']) await cli(`config set shop/${name} 1 --secret`, lost);
     await published(url, { data: { keys: [{ id: 'k1' }] } });
     await lost.program.stop('SIGKILL');
-    const next = await PairProcess.start(url, WRONG);
+    const next = await PairProcess.start(url, { ...RIGHT, LATCHKEY_ENCRYPTION_KEYS: newEncryptionKey('k2') });
     await next.program.printed(/SECRETS_UNREADABLE/);
     for (const name of ['added', 'pin', 'other'])
       expect(await cli(`config set shop/${name} 4711 --secret`, next)).toContain('exit 0');

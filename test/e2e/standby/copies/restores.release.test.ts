@@ -48,14 +48,11 @@ async function restoredEarly(variables: Variables = {}, ...flags: readonly strin
 }
 
 describe('a restored dump', { tags: ['postgres'] }, () => {
-  it('issues token 4 after 42 without the setting, and larger ones with it, however often it is restored', async () => {
+  it('issues larger tokens with or without standbys, however often it is restored', async () => {
     const { database, path, kept, last } = await restoredEarly();
     const plain = await serve(database.url, PLAIN);
-    expect((await plain.lock()).token).toBe(4);
+    const next = await expectNewHistory(plain, kept, last);
     await plain.stop();
-    const first = await serve(database.url);
-    const next = await expectNewHistory(first, kept, last);
-    await first.stop();
     await restore(database, path, '--clean');
     await expectNewHistory(await serve(database.url), kept, next);
   });
