@@ -1,11 +1,11 @@
 # One cluster node. Settings come from the environment (docs/reference/node-settings.md); docker-compose.yml shows a whole cluster.
 # Builds with and without BuildKit.
-FROM node:24-bookworm-slim AS dependencies
+FROM node:26-bookworm-slim AS dependencies
 WORKDIR /app
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -13,7 +13,7 @@ COPY . .
 # COPY keeps the modes of the checkout, and one made under `umask 027` has files that `node` cannot read.
 RUN node tools/build.mjs server cli && chmod -R a+rX dist package.json tools
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 ENV NODE_ENV=production
 # jemalloc returns freed memory to the system. Only a node loads it, through tools/with-runtime-settings.sh.
 RUN apt-get update && apt-get install -y --no-install-recommends libjemalloc2 tini && rm -rf /var/lib/apt/lists/*

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestUserConfig, type ViteUserConfig } from 'vitest/config';
-import { LATE_OPTIMIZING } from './test/support/late-optimizing.js';
 import { plainExports } from './test/support/plain-exports.js';
 import { checkRequirements } from './test/support/requirements.js';
 import { SkipReporter } from './test/support/skip-reporter.js';
@@ -50,7 +49,7 @@ function project(options: TestUserConfig): ViteUserConfig {
       // Node loads a build as it is, without Vite.
       server: { deps: { external: [/\/dist\//] } },
       // Most objects of a test die young, if they get the time.
-      execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32', ...LATE_OPTIMIZING],
+      execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32'],
       // Node parses these certificates at every start, which can double the time of a short process. Only npm needs them.
       env: {
         NODE_EXTRA_CA_CERTS: '',

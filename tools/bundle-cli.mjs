@@ -44,7 +44,7 @@ export async function bundleCli(root) {
       requireBuiltins('http', 'tls', 'util', 'crypto', 'fs'),
     ],
     // Finding ws's native add-on takes longer than masking the frames of a command.
-    transform: { target: 'node20.19', define: { 'process.env.WS_NO_BUFFER_UTIL': 'true' } },
+    transform: { target: 'node26', define: { 'process.env.WS_NO_BUFFER_UTIL': 'true' } },
     experimental: { attachDebugInfo: 'none' },
     logLevel: 'warn',
     output: {

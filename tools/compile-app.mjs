@@ -32,7 +32,7 @@ export async function compileApp(root, app) {
       .concat(['server', 'sdk'].includes(app) ? [] : [join(root, 'apps/sdk/src/node/heartbeat.worker.ts')]),
     external: isPackage,
     treeshake: false,
-    transform: { target: 'node20.19' },
+    transform: { target: 'node26' },
     logLevel: 'warn',
     output: { dir, format: 'esm', sourcemap: true, preserveModules: true, preserveModulesRoot: root },
   });

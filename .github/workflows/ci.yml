@@ -22,24 +22,21 @@ defaults:
 
 jobs:
   check:
-    name: ${{ matrix.script }}${{ matrix.shard && format(' {0}', matrix.shard) }} on Node ${{ matrix.node }}
+    name: ${{ matrix.script }}${{ matrix.shard && format(' {0}', matrix.shard) }}
     strategy:
       fail-fast: false
       matrix:
         include:
-          # Each Node installs with the npm that it ships, as a new user's does.
-          - { script: test, node: 20 }
-          - { script: test, node: 22 }
-          - { script: test, node: 24 }
-          - { script: verify, node: 24 }
-          - { script: 'test:system', node: 24, shard: 1/3 }
-          - { script: 'test:system', node: 24, shard: 2/3 }
-          - { script: 'test:system', node: 24, shard: 3/3 }
+          - { script: test }
+          - { script: verify }
+          - { script: 'test:system', shard: 1/3 }
+          - { script: 'test:system', shard: 2/3 }
+          - { script: 'test:system', shard: 3/3 }
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # .ci/run and some tests need root, and Ubuntu's chromium is a snap.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # --init reaps orphans, which would otherwise look alive to a test that has killed them.
       # Tests create a process namespace and mount a small tmpfs. Both need SYS_ADMIN, and Docker's AppArmor profile denies mounts.
       options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g
@@ -60,7 +57,6 @@ jobs:
       - run: .ci/run npm run "$SCRIPT" -- ${SHARD:+"--shard=$SHARD"}
         env:
           SCRIPT: ${{ matrix.script }}
-          TEST_NODE: ${{ matrix.node }}
           SHARD: ${{ matrix.shard }}
 
   before-release:
@@ -71,14 +67,14 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { script: 'test:release', node: 24, shard: 1/4 }
-          - { script: 'test:release', node: 24, shard: 2/4 }
-          - { script: 'test:release', node: 24, shard: 3/4 }
-          - { script: 'test:release', node: 24, shard: 4/4 }
+          - { script: 'test:release', shard: 1/4 }
+          - { script: 'test:release', shard: 2/4 }
+          - { script: 'test:release', shard: 3/4 }
+          - { script: 'test:release', shard: 4/4 }
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # As above. The tests on separate hosts also make network devices, and delay packets in a real-time process behind a tun device.
       options: >-
         --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 1g

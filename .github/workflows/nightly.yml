@@ -46,7 +46,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - run: .ci/sweep "$PROFILE" 330 --seconds "$FAULT_SECONDS"
         env:

@@ -21,8 +21,6 @@ const PROGRAMS = [
   'haproxy',
   'helm',
   'kube-apiserver',
-  'node20',
-  'node24',
   'pgrep',
   'pgbench',
   'pgbouncer',

@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inject } from 'vitest';
-import { LATE_OPTIMIZING } from './late-optimizing.js';
 import { Cluster, type NodeStatus } from './launcher/cluster.js';
 import { launchNode, nodeIds, peerList, placeNode, type NodePlace } from './launcher/nodes.js';
 import type { Program, Variables } from './launcher/program.js';
@@ -12,7 +11,7 @@ import { waitFor } from './wait-for.js';
 const OUTPUT_KEPT_CHARACTERS = 20_000;
 const OUTPUT_QUOTED_CHARACTERS = 1_000;
 /** Less CPU time for the start. A test that sets `NODE_OPTIONS` gets only what it sets. */
-const QUICK_START = ['--min-semi-space-size=16', ...LATE_OPTIMIZING];
+const QUICK_START = ['--min-semi-space-size=16'];
 
 type TestNode = NodePlace & {
   /** The latest, also after it has ended. */

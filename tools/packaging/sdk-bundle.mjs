@@ -18,7 +18,8 @@ const OPTIONS = {
   tsconfig: join(ROOT, 'tsconfig.json'),
   resolve: { alias: LIBRARY_ALIASES },
   plugins: [omitUnusedImports, omitGlobalWebSocket],
-  transform: { target: 'node20.19' },
+  // An application's bundler parses this code too, and may not know `using`.
+  transform: { target: 'es2025' },
   // Keeps the table of operations out of the heartbeat worker, which needs only constants of the contracts.
   treeshake: { moduleSideEffects: [{ test: /libs[\\/]contracts[\\/]/, sideEffects: false }] },
   experimental: { attachDebugInfo: 'none' },

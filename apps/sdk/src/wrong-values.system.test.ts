@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { TestCluster } from '@latchkey/testing';
 import { hasCode } from './errors/latchkey-error.js';

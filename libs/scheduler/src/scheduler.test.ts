@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Scheduler, SHARE_MS, TURN_MS } from './scheduler.js';
 import { atOnce, eachInSteps, oneStep, sortInSteps, WORK_PER_STEP, type Steps } from './steps/index.js';

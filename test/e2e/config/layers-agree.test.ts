@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { variableName } from '@latchkey/config/rules';
 import { connect, SECRET_MASK, type Latchkey } from '@latchkey/sdk';

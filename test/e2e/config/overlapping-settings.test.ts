@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { readConfigFile, writeConfigFile } from '@latchkey/config/files';
 import type { ConfigFormat } from '@latchkey/contracts';

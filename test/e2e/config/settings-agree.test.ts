@@ -1,5 +1,5 @@
 import { parse } from 'dotenv';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { readConfigFile, writeConfigFile } from '@latchkey/config/files';
 import { variableName } from '@latchkey/config/rules';

@@ -1,7 +1,7 @@
 // The law: a fenced write that reports success was fenced. This file imports no query library and no SDK, so that it runs with any version of them.
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** `n` orders the writes of both holders. */
 export const WRITES_TABLE_SQL = 'CREATE TABLE writes (n serial, resource text, token int)';

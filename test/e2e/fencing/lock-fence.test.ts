@@ -1,6 +1,6 @@
 // @module-tag postgres
 // The `fence` option, and fenced transactions that end with their hold.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PoolClient } from 'pg';
 import type { EntityManager } from 'typeorm';
 import { afterEach, beforeAll, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';

@@ -1,7 +1,7 @@
 // @module-tag postgres
 // `@Locked` calls that keep a connection while they wait.
 import { setTimeout as delay } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Pool } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { SqlRunner } from '@latchkey/sdk';

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { CronKeys, STALLED_LABEL } from '@latchkey/contracts';
 import { JOB_PROBLEM_KINDS, type GroupStatus, type JobStatus } from '@latchkey/job-status';

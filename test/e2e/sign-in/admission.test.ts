@@ -1,5 +1,5 @@
 // Only a JWT that a rule admits gets a token, and only with that rule's roles.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { generateKeyPair, UnsecuredJWT } from 'jose';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';

@@ -1,6 +1,6 @@
 // A real node in virtual time, beside a list of processes that the test controls.
 import { createSecretKey, randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { principalOf, processBuildOf, type NodeOptions, type Standbys } from '@latchkey/node-service';
 import { invariant, nodeId } from '@latchkey/raft';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { processOutput } from '../output/output.js';
 import { createProgram } from '../program.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Latchkey } from '../latchkey.js';
 import { ClientWorld, NODE_1, NODE_2, track } from '../test-support/client-world.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ClientWorld, NODE_1, NODE_2, NODE_3, SESSION_TTL_MS } from '../test-support/client-world.js';
 import type { Connection } from '../ports/connector.js';

@@ -1,6 +1,6 @@
 import { latestOrNext } from '@latchkey/job-status';
 import type { TestCluster } from '@latchkey/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { CronContext } from '../index.js';
 import { whenAborted } from '../waiting/races.js';

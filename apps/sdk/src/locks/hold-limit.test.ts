@@ -1,6 +1,6 @@
 // The law: at maxHoldMs a hold ends as a forced release would end it, and its holder is told before another is granted the lock.
 import { once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError, LockNotHeldError, type Latchkey, type LockHandle } from '../index.js';
 import { A_MOMENT_MS, track } from '../test-support/client-world.js';

@@ -1,7 +1,7 @@
 // Two laws, for generated programs: a living process never frees a lock under its running function, unless the program set that
 // limit; and if a call resolves, its work was done under its lock.
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { startCluster } from '../../../../libs/testing/src/in-process-cluster.js';
 import type { Latchkey } from '../index.js';

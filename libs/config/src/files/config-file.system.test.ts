@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CONFIG_FORMATS, MAX_CONFIG_FILE_BYTES, type ConfigFormat } from '@latchkey/contracts';
 import { ConfigFileError, formatOfFileName, readConfigFile, writeConfigFile } from './index.js';

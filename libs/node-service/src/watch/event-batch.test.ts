@@ -8,7 +8,7 @@ import {
   type PastKeyEvent,
   type PastRevisionEvents,
 } from '@latchkey/state-machine';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { delPrefix, put, txn } from '../../../state-machine/src/test-support/commands.js';
 import { TestMachine } from '../../../state-machine/src/test-support/test-machine.js';

@@ -1,5 +1,5 @@
 import { contains, key, prefixRange, singleKey, type KeyRange } from '@latchkey/state-machine';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { microtasksDone } from '../../../../test/support/virtual-clock.js';
 import { LARGE_MESSAGE_BYTES } from './shared-message.js';

@@ -1,5 +1,5 @@
 import { logIndex } from '@latchkey/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { AppliedWaiters } from './applied-waiters.js';
 

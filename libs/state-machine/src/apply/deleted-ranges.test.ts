@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DeletedRanges } from './deleted-ranges.js';
 import { contains, type KeyRange } from '../mvcc/key-range.js';

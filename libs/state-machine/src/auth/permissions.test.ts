@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { key as toKey, type Key } from '../ids.js';
 import { prefixRange, singleKey, type KeyRange } from '../mvcc/key-range.js';

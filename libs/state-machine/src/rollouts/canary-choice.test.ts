@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
 import { grant, revoke } from '../test-support/commands.js';

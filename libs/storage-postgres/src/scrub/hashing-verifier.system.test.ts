@@ -1,5 +1,5 @@
 // @module-tag postgres
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import type { StoreVerifier } from '@latchkey/replica';
 import { createDatabase, queryOnce } from '../../../../test/support/postgres.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CodecError } from '../codec/codec-error.js';
 import { decodeControl, encodeControl, type SocketIoPacket } from './control-packet.js';

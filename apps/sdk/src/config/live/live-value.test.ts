@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { canaryCandidate, LiveWorld, stateOf, type Settings } from '../../test-support/live-world.js';
 import { openPromise } from '../../test-support/manual-requests.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { InvalidRequest, MAX_FRAME_BYTES, MAX_VALUE_BYTES, parseFrame, parseRequest } from '@latchkey/contracts';

@@ -1,5 +1,5 @@
 import { Packr } from 'msgpackr';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CLIENT_EVENTS, WATCH_EVENT } from '@latchkey/contracts';
 import { SharedMessage } from '@latchkey/node-service';

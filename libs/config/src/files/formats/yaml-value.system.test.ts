@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { Alias, Composer, CST, parseAllDocuments } from 'yaml';
 import { readConfigFile } from '../config-file.js';

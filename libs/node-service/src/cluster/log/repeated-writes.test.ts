@@ -1,5 +1,5 @@
 import { BEHAVIOURS, encodeCommandBatch, type Behaviour, type Command } from '@latchkey/state-machine';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { grant, lease, put, revoke } from '../../../../state-machine/src/test-support/commands.js';
 import { TestMachine } from '../../../../state-machine/src/test-support/test-machine.js';

@@ -1,6 +1,6 @@
 // @module-tag postgres
 // @module-tag pgbouncer
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ClientBase } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Pooler } from '../../../../../test/support/poolers.js';

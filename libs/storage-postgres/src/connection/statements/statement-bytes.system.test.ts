@@ -1,5 +1,5 @@
 import { PassThrough } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Connection } from 'pg';
 import { describe, expect, it } from 'vitest';
 import { MAX_KEPT_BYTES, StatementBytes, type StatementValue } from './statement-bytes.js';
