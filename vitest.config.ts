@@ -45,7 +45,7 @@ function project(options: TestUserConfig): ViteUserConfig {
     test: {
       setupFiles: ['test/support/file-setup.ts'],
       // Transforming the sources is most of a short run.
-      experimental: { fsModuleCache: true },
+      fsModuleCache: true,
       // Node loads a build as it is, without Vite.
       server: { deps: { external: [/\/dist\//] } },
       // Most objects of a test die young, if they get the time.

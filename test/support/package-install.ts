@@ -29,7 +29,7 @@ export const DEFAULT_DEPENDENCIES: Dependencies = {
   ...checkoutVersions('@nestjs/config', '@nestjs/terminus', '@nestjs/testing', '@nestjs/typeorm'),
   ...checkoutVersions('class-transformer', 'class-validator', 'pg', 'typeorm'),
   ...checkoutVersions('@openfeature/flagd-core', '@openfeature/server-sdk'),
-  ...checkoutVersions('@opentelemetry/api', '@opentelemetry/sdk-trace-node'),
+  ...checkoutVersions('@opentelemetry/api', '@opentelemetry/context-async-hooks', '@opentelemetry/sdk-trace'),
   ...checkoutVersions('@types/node', 'typescript', 'vitest'),
   '@arethetypeswrong/cli': '0.18.5',
   esbuild: '0.28.2',

@@ -1,11 +1,7 @@
-import { context, metrics, propagation, trace } from '@opentelemetry/api';
+import { context, metrics, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { MeterProvider, MetricReader, type DataPoint } from '@opentelemetry/sdk-metrics';
-import {
-  InMemorySpanExporter,
-  NodeTracerProvider,
-  SimpleSpanProcessor,
-  type ReadableSpan,
-} from '@opentelemetry/sdk-trace-node';
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider, type ReadableSpan } from '@opentelemetry/sdk-trace';
 import { onTestFinished } from 'vitest';
 import { instrument } from '../../apps/sdk/src/otel/index.js';
 
@@ -26,11 +22,12 @@ export function recordTelemetry(): Telemetry {
   // Before the providers, which is the harder order.
   const stop = instrument();
   const [exporter, reader] = [new InMemorySpanExporter(), new Reader()];
-  new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+  trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
   metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }));
   onTestFinished(() => {
     stop();
-    for (const api of [context, metrics, propagation, trace]) api.disable();
+    for (const api of [context, metrics, trace]) api.disable();
   });
   return {
     stop,

@@ -68,7 +68,7 @@ export function readKeyMaterial({ certFile, keyFile, caFile, peerId }: TlsFiles)
   checkIssuers((issuer) => whyNotFor(issuer, 'serverAuth'));
   const pem = {
     cert: chain.map(String).join(''),
-    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: key.export({ type: 'pkcs8', format: 'pem' }),
     ca: authorities.map(String),
   };
   try {

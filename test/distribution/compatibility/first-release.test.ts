@@ -22,7 +22,7 @@ it('gives the stores of 0.1.0 what that release lacked: a history id that lasts,
     (await httpCall(url, { path: '/v1/status' }, token)).body['historyId'];
 
   await startAll();
-  await expect.poll(historyId).toBeTypeOf('string');
+  await expect.poll(() => historyId()).toBeTypeOf('string');
   const assigned = await historyId();
   const { code, stdout, stderr } = await run(['auth', 'enable', '--endpoints', url]);
   expect(code, stderr).toBe(0);

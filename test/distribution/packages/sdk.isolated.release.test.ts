@@ -108,9 +108,9 @@ describe('the installed @latchkey/sdk', () => {
     const program = (sdk: string, load: string): string => `(async () => {
       const { connect } = await ${load}('${sdk}');
       console.log(String(Object.keys(require.cache).some((path) => path.includes('@opentelemetry'))));
-      const { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } = require('@opentelemetry/sdk-trace-node');
+      const { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } = require('@opentelemetry/sdk-trace');
       const exporter = new InMemorySpanExporter();
-      new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+      require('@opentelemetry/api').trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
       (await ${load}('${sdk}/otel')).instrument();
       const client = await connect({ endpoints: [process.env.ENDPOINT] });
       await client.lock('traced').run(() => undefined);

@@ -35,7 +35,7 @@ async function authorities(usages: string[]) {
       publicKey: keys.publicKey,
       extensions: [isCa, new x509.ExtendedKeyUsageExtension(usages)],
     }).then((made) => made.toString('pem'));
-  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString();
+  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' });
   return { root, intermediate, key };
 }
 

@@ -1,13 +1,15 @@
 // Holds the lock `report` inside a span until its stdin ends, and then prints its spans as JSON.
 import { once } from 'node:events';
-import { trace } from '@opentelemetry/api';
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node';
+import { context, trace } from '@opentelemetry/api';
+import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 
 const [sdkFolder, endpoint] = process.argv.slice(2);
 const { connect } = await import(`${sdkFolder}index.js`);
 const { instrument } = await import(`${sdkFolder}otel/index.js`);
 const exporter = new InMemorySpanExporter();
-new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
 instrument();
 
 const latchkey = await connect({ endpoints: [endpoint], clientName: 'reports' });

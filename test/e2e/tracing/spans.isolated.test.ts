@@ -1,6 +1,6 @@
 import { hasSubscribers, subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { SpanStatusCode, trace } from '@opentelemetry/api';
-import type { ReadableSpan } from '@opentelemetry/sdk-trace-node';
+import type { ReadableSpan } from '@opentelemetry/sdk-trace';
 import type { Latchkey, LockWaitEvent } from '@latchkey/sdk';
 import { createTestCluster, type TestCluster } from '@latchkey/testing';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';

@@ -1,12 +1,15 @@
 import { on } from 'node:events';
 import { resolve } from 'node:path';
-import { startTests } from '@vitest/runner';
-import { getTasks, getTests } from '@vitest/runner/utils';
 import { TestRunner, vi } from 'vitest';
+// Vitest exports it nowhere else.
+import { startTests } from 'vitest/internal/browser';
 
 /** The switches and counters that instrumented code reads. */
 const stryker = (globalThis['__stryker__'] ??= { mutantCoverage: { static: {}, perTest: {} } });
 const OUTSIDE_TESTS = 'outside';
+
+const getTasks = (task) => [task, ...(task.tasks ?? []).flatMap(getTasks)];
+const getTests = (task) => getTasks(task).filter(({ type }) => type === 'test');
 
 /**
  * Runs test files on request, again and again in one worker. A mutant is switched on in modules that stay loaded, which takes

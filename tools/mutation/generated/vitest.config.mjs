@@ -9,8 +9,7 @@ const [quick] = base.test.projects;
 const plugin = {
   name: 'latchkey-instrumented',
   enforce: 'pre',
-  configureVitest: ({ experimental_defineCacheKeyGenerator: defineCacheKey }) =>
-    defineCacheKey(({ id }) => instrumented(id)),
+  configureVitest: ({ defineCacheKeyGenerator }) => defineCacheKeyGenerator(({ id }) => instrumented(id)),
   transform: (_, id) => instrumented(id),
 };
 

@@ -92,6 +92,6 @@ const generateKeys = (): Promise<webcrypto.CryptoKeyPair> =>
 function pemOf(certificate: x509.X509Certificate, { privateKey }: webcrypto.CryptoKeyPair): PemPair {
   return {
     cert: `${certificate.toString('pem')}\n`,
-    key: KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' }),
   };
 }

@@ -86,7 +86,7 @@ export class CertificateDirectory {
     if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1')
       throw usageError(`${keyFile} is not an ECDSA P-256 key; issue certificates with the tool that created this CA`);
     this.#chain = [certificate, ...intermediates];
-    return (this.#pair = { cert: String(certificate), key: key.export({ type: 'pkcs8', format: 'pem' }).toString() });
+    return (this.#pair = { cert: String(certificate), key: key.export({ type: 'pkcs8', format: 'pem' }) });
   }
 
   #files(name: string): CertificateFiles {

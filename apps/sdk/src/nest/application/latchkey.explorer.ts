@@ -37,7 +37,7 @@ const FATAL_AT_START = ['PERMISSION_DENIED', 'UNAUTHENTICATED', 'INVALID_ARGUMEN
  */
 @Injectable()
 export class LatchkeyExplorer {
-  static readonly [EXPLORER]: true = true;
+  static readonly [EXPLORER] = true;
   /** The declarations that have not been started. The methods of one election share a task. */
   private readonly waiting = new Map<Declaration, Task>();
   private readonly running = new Set<Task>();

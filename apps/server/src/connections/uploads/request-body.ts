@@ -38,12 +38,13 @@ const ASCII_SUPERSET = /^(us-ascii|latin1|iso-8859-\d+|windows-125\d)$/;
 /** `JSON.parse` quotes the text around an unexpected token, which may be a secret. */
 const QUOTED_BODY = /^.*"(\.\.\.)? is not valid JSON$/s;
 
-const DECOMPRESSORS: ReadonlyMap<string, typeof zlib.gunzip | undefined> = new Map([
-  ['gzip', zlib.gunzip],
-  ['deflate', zlib.inflate],
-  ['br', zlib.brotliDecompress],
-  // Node has it from 22.15.
-  ['zstd', Reflect.get(zlib, 'zstdDecompress')],
+type Decompressor = (bytes: Buffer, options: { maxOutputLength: number }) => Promise<Buffer>;
+
+const DECOMPRESSORS: ReadonlyMap<string, Decompressor> = new Map<string, Decompressor>([
+  ['gzip', promisify(zlib.gunzip)],
+  ['deflate', promisify(zlib.inflate)],
+  ['br', promisify(zlib.brotliDecompress)],
+  ['zstd', promisify(zlib.zstdDecompress)],
 ]);
 
 const uploads = new WeakMap<IncomingMessage, BodyUpload>();
@@ -119,11 +120,11 @@ async function decompress(bytes: Buffer, encoding: string, upload: BodyUpload | 
   const decompressor = DECOMPRESSORS.get(encoding);
   if (decompressor === undefined) throw invalid(`unsupported content encoding "${encoding}"`);
   if (upload?.isReserved === false) {
-    const small = await promisify(decompressor)(bytes, { maxOutputLength: SMALL_UPLOAD_BYTES }).catch(() => null);
+    const small = await decompressor(bytes, { maxOutputLength: SMALL_UPLOAD_BYTES }).catch(() => null);
     if (small !== null) return small;
     await upload.reserveWhole();
   }
-  return promisify(decompressor)(bytes, { maxOutputLength: MAX_BODY_BYTES }).catch((error: NodeJS.ErrnoException) => {
+  return decompressor(bytes, { maxOutputLength: MAX_BODY_BYTES }).catch((error: NodeJS.ErrnoException) => {
     throw error.code === 'ERR_BUFFER_TOO_LARGE' ? new WireError(BODY_TOO_LARGE) : invalid(error.message);
   });
 }

@@ -37,7 +37,7 @@ export async function fetchFromIssuer(issuer: Issuer, target: string, options: F
       body = Buffer.concat([body, chunk]);
       if (body.length > MAX_RESPONSE_BYTES) throw new Error(`the response is larger than ${MAX_RESPONSE_BYTES} bytes`);
     }
-    const received = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
+    const received = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
     return new Response(body, { status: response.statusCode, headers: received });
   } catch (error) {
     throw signal.aborted
