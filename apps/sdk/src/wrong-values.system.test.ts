@@ -54,11 +54,10 @@ const ALL_OPTIONS: Readonly<Record<string, unknown>> = Object.assign(
   ),
 );
 
-function sampleOf(attempts: Attempt[]): Attempt[] {
+async function sampleOf(attempts: Attempt[]): Promise<Attempt[]> {
   const size = Math.min(SAMPLE_SIZE, attempts.length);
-  return fc
-    .sample(fc.shuffledSubarray(attempts, { minLength: size, maxLength: size }), { seed: SEED, numRuns: 1 })
-    .flat();
+  const chosen = fc.shuffledSubarray(attempts, { minLength: size, maxLength: size });
+  return (await fc.sample(chosen, { seed: SEED, numRuns: 1 })).flat();
 }
 
 describe.each(Object.entries(ALL))('%s', (_name, subject) => {
@@ -75,7 +74,7 @@ describe.each(Object.entries(ALL))('%s', (_name, subject) => {
     expect(refusedAnyway).not.toContain('none');
 
     const silent: string[] = [];
-    for (const { label, place, args } of sampleOf(mistakesOf(sample))) {
+    for (const { label, place, args } of await sampleOf(mistakesOf(sample))) {
       const error = await errorOf(subject, method, args);
       const isRefused =
         isRefusal(error) &&
@@ -84,7 +83,7 @@ describe.each(Object.entries(ALL))('%s', (_name, subject) => {
           /plain data|a function/.test(String(error)));
       if (!isRefused) silent.push(`${label}: ${inspect(Object(error).message ?? 'no error')}`);
     }
-    for (const { label, place, args } of sampleOf(unknownOptionsOf(sample, ALL_OPTIONS))) {
+    for (const { label, place, args } of await sampleOf(unknownOptionsOf(sample, ALL_OPTIONS))) {
       const error = await errorOf(subject, method, args);
       if (!isRefusal(error) || !String(error).includes(String(place)))
         silent.push(`${label}: ${inspect(Object(error).message ?? 'no error')}`);

@@ -39,9 +39,9 @@ const anyRow = fc
 const anyFrame = fc.oneof(anyRow, fc.tuple(fc.nat(4), fc.uint8Array({ maxLength: 48, size: 'max' })));
 
 describe('the backup decoder', () => {
-  it('refuses arbitrary frames with BackupDamaged, and with no other error', () => {
+  it('refuses arbitrary frames with BackupDamaged, and with no other error', async () => {
     const reached = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(anyHeader, fc.array(anyFrame, { maxLength: 3 }), (header, frames) => {
         const decoder = new BackupDecoder();
         expect(() => {
@@ -54,8 +54,8 @@ describe('the backup decoder', () => {
     expect(reached).toEqual(new Set(['header', 'rows']));
   });
 
-  it('refuses an oversized frame before buffering its payload', () => {
-    fc.assert(
+  it('refuses an oversized frame before buffering its payload', async () => {
+    await fc.assert(
       fc.property(fc.nat(255), fc.integer({ min: MAX_PAYLOAD_BYTES + 1, max: 2 ** 32 - 1 }), (type, length) => {
         const start = Buffer.concat([fileOf([headerFrame(HEADER)]), Buffer.of(type), u32(length)]);
         expect(() => new BackupDecoder().push(start)).toThrow(BackupDamaged);

@@ -49,7 +49,7 @@ describe('the file of a backup', () => {
     const pages = fc.array(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 5 }), { maxLength: 6 });
     const sizes = fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 5 });
     await fc.assert(
-      fc.asyncProperty(pages, sizes, async (values, chunkSizes) => {
+      fc.property(pages, sizes, async (values, chunkSizes) => {
         let next = 0;
         const rows = values.map((page) =>
           page.map((value) => ({ key: Uint8Array.of(7, (next += 1) >>> 8, next & 255), value })),
@@ -113,7 +113,7 @@ describe('a damaged backup', () => {
 
   it('is refused with bytes at any place that do not belong there, or without some', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(file.byteLength), fc.uint8Array({ minLength: 1, maxLength: 50 }), async (at, more) => {
+      fc.property(fc.nat(file.byteLength), fc.uint8Array({ minLength: 1, maxLength: 50 }), async (at, more) => {
         const longer = Buffer.concat([file.subarray(0, at), more, file.subarray(at)]);
         expect(await outcomeOf(longer)).toBe('refused');
         const shorter = Buffer.concat([file.subarray(0, at), file.subarray(at + more.byteLength)]);

@@ -31,8 +31,8 @@ describe('a varint', () => {
     expect(readerOf(bytes).varint()).toBe(value);
   });
 
-  it('is read as it was written', () => {
-    fc.assert(fc.property(fc.maxSafeNat(), (value) => readerOf(encoded(value)).varint() === value));
+  it('is read as it was written', async () => {
+    await fc.assert(fc.property(fc.maxSafeNat(), (value) => readerOf(encoded(value)).varint() === value));
   });
 
   it.each([

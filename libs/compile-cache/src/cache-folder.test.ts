@@ -15,7 +15,7 @@ const contents = (folder: string) => fs.readdirSync(folder, { recursive: true })
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
 
 describe('the folder for compiled code', () => {
-  it('is used exactly if nobody else could read or replace it', { tags: ['root'] }, () => {
+  it('is used exactly if nobody else could read or replace it', { tags: ['root'] }, async () => {
     const level = fc.record({
       mode: fc.constantFrom(0o700, 0o700, 0o755, 0o1777, 0o775, 0o757),
       owner: fc.constantFrom(0, 0, 0, STRANGER),
@@ -39,7 +39,7 @@ describe('the folder for compiled code', () => {
       if (isSafe) expect(fs.statSync(join(top, ...names)).mode & 0o777).toBe(0o700);
       else expect(contents(top)).toEqual(before);
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   it('is not used on a disk that is nearly full', () => {

@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { timeText } from './cron/schedules.js';
 import { parseFireTime } from './job-texts.js';
 
-it('reads back every time that is printed', () => {
-  fc.assert(
+it('reads back every time that is printed', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 2 ** 32 }), fc.constantFrom(0, 1, 120, 999), (seconds, ms) => {
       expect(parseFireTime(timeText(seconds * 1_000 + ms)).getTime()).toBe(seconds * 1_000 + ms);
     }),

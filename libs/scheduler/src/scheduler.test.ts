@@ -104,9 +104,9 @@ describe('the scheduler', () => {
     expect(turns(4).join('')).toBe('baa!b');
   });
 
-  it('ends every job, and keeps each turn within the budget plus one step', () => {
+  it('ends every job, and keeps each turn within the budget plus one step', async () => {
     const arrival = fc.tuple(fc.constantFrom('run', ...LANES), fc.integer({ min: 1, max: 9 }), fc.nat(TURN_MS + 9));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(arrival)), (arrivals) => {
         const { scheduler, job, turn, now, isIdle } = world();
         const longestMs = Math.max(0, ...arrivals.flat().map(([, , stepMs]) => stepMs));

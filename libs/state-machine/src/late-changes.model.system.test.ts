@@ -53,8 +53,8 @@ class LateSaver {
 }
 
 describe('changes that are iterated some time after they were taken', () => {
-  it('restore the original state once later entries are replayed, though they omit what those compacted', () => {
-    fc.assert(
+  it('restore the original state once later entries are replayed, though they omit what those compacted', async () => {
+    await fc.assert(
       fc.property(workloads(STEPS), (steps) => {
         const node = new LateSaver();
         for (const step of steps) node.step(step);

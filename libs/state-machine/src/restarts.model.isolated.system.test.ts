@@ -124,8 +124,8 @@ class CrashingNode {
 }
 
 describe('a node that crashes again and again, FAILURE-MODES 25', () => {
-  it('gives the same result for every replayed entry, regardless of when checkpoints were taken and saved', () => {
-    fc.assert(
+  it('gives the same result for every replayed entry, regardless of when checkpoints were taken and saved', async () => {
+    await fc.assert(
       fc.property(workloads(ENTRIES), nodeEvents, fc.constantFrom(0, 500, Infinity), (steps, events, maxHotBytes) => {
         const log = new Log(steps.filter(({ type }) => type !== 'take'));
         const node = new CrashingNode(log, maxHotBytes);

@@ -16,9 +16,9 @@ const hashOf = (mix: (hash: StateHash) => void): string => {
 };
 
 describe('state hash', () => {
-  it('has 16 hex digits and changes with every single bit of a value, wherever the bit is', () => {
+  it('has 16 hex digits and changes with every single bit of a value, wherever the bit is', async () => {
     const value = fc.uint8Array({ minLength: 1, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(value, fc.nat(), fc.nat(7), (bytes, position, bit) => {
         const flipped = Uint8Array.from(bytes);
         const index = position % bytes.length;
@@ -39,10 +39,10 @@ describe('state hash', () => {
     expect(zeros(8, 16)).not.toBe(zeros(16, 8));
   });
 
-  it('is the same for a value as the store keeps it and for its bytes, whatever they are and how many', () => {
+  it('is the same for a value as the store keeps it and for its bytes, whatever they are and how many', async () => {
     const lengths = { minLength: 0, maxLength: MAX_PACKED_BYTES + 1, size: 'max' } as const;
     const values = fc.oneof(fc.uint8Array({ maxLength: 20 }), fc.uint8Array(lengths));
-    fc.assert(
+    await fc.assert(
       fc.property(values, (value) => {
         const record: KeyRecord = {
           key: key('k'),

@@ -84,8 +84,8 @@ function expectSameEvents(machine: TestMachine, naive: NaiveStore): void {
 }
 
 describe('key space against the naive model', () => {
-  it('agrees on every revision, history and event after any commands, before and after memory is freed', () => {
-    fc.assert(
+  it('agrees on every revision, history and event after any commands, before and after memory is freed', async () => {
+    await fc.assert(
       fc.property(keyHistories, (commands) => {
         const machine = new TestMachine();
         const naive = new NaiveStore();
@@ -100,8 +100,8 @@ describe('key space against the naive model', () => {
     );
   });
 
-  it('attaches to each living lease exactly the keys that name it', () => {
-    fc.assert(
+  it('attaches to each living lease exactly the keys that name it', async () => {
+    await fc.assert(
       fc.property(lockHistories, (commands) => {
         const machine = new TestMachine();
         for (const command of commands) machine.run(command);
@@ -117,8 +117,8 @@ describe('key space against the naive model', () => {
 });
 
 describe('queues compared with their keys', () => {
-  it('hold, wait and are granted in the order of createRevision, each token once and ever higher', () => {
-    fc.assert(
+  it('hold, wait and are granted in the order of createRevision, each token once and ever higher', async () => {
+    await fc.assert(
       fc.property(lockHistories, (commands) => {
         const machine = new TestMachine();
         const tokens = new Map<string, number>();
@@ -145,8 +145,8 @@ describe('queues compared with their keys', () => {
     );
   });
 
-  it('are listed in agreement with the stored keys', () => {
-    fc.assert(
+  it('are listed in agreement with the stored keys', async () => {
+    await fc.assert(
       fc.property(lockHistories, (commands) => {
         const machine = new TestMachine();
         for (const command of commands) machine.run(command);

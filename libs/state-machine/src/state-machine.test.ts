@@ -19,8 +19,8 @@ const hashAfter = (commands: readonly Command[]): string => {
 };
 
 describe('state hash of a machine', () => {
-  it('is equal after the same entries, and another one as soon as one more is applied', () => {
-    fc.assert(
+  it('is equal after the same entries, and another one as soon as one more is applied', async () => {
+    await fc.assert(
       fc.property(lockHistories, (commands) => {
         const hash = hashAfter(commands);
         expect(hashAfter(commands)).toBe(hash);
@@ -86,8 +86,8 @@ describe('apply', () => {
     expect(machine.apply({ ...META, index: 2, command }).outcomes).toMatchObject([{ type: 'put' }]);
   });
 
-  it('never throws for anything that can be encoded, and answers every command', () => {
-    fc.assert(
+  it('never throws for anything that can be encoded, and answers every command', async () => {
+    await fc.assert(
       fc.property(fc.array(arbitraryBatch, { maxLength: 4 }), (batches) => {
         const machine = new TestMachine();
         for (const { origin, commands } of batches) {

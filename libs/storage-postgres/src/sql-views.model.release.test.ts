@@ -104,7 +104,7 @@ describe('the views of a database that a node saves to', () => {
     const sql = await StateDatabase.create();
     database = sql;
     await fc.assert(
-      fc.asyncProperty(workloads(STEPS), async (steps) => {
+      fc.property(workloads(STEPS), async (steps) => {
         await sql.startAnew();
         const machine = new TestMachine();
         const holds = new HoldHistory(machine.state);

@@ -4,9 +4,9 @@ import { decodeText, NotText } from './decode-text.js';
 
 const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
 
-it('reads any text as UTF-8, and as UTF-16 with a byte order mark', () => {
+it('reads any text as UTF-8, and as UTF-16 with a byte order mark', async () => {
   const texts = fc.string({ unit: 'binary' }).map((text) => `a${text.replaceAll(/[\0\u0a0d]/g, '\ufffd')}.`);
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const marked = `\ufeff${text}`;
       for (const bytes of [Buffer.from(text), Buffer.from(marked), utf16(marked), utf16(marked).swap16()])

@@ -68,7 +68,7 @@ it('every reader of layers gives the same value at every key', async () => {
   const writes = fc.uniqueArray(write, { minLength: 2, maxLength: 7, selector: ({ layer, key }) => layer + key });
   let run = 0;
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       writes,
       fc.constantFrom('', 'a/', 'a/a'),
       fc.constantFrom(LAYERS, LAYERS, LAYERS, ['one']),

@@ -33,25 +33,31 @@ const overlapping = fc.dictionary(
 );
 const RUNS = { seed: 43, numRuns: 300 };
 
-it.each(['json', 'yaml', 'toml'] as const)('a %s copy of overlapping settings has the same live value', (format) => {
-  fc.assert(
-    fc.property(overlapping, (values) => {
-      const bytes = Buffer.from(writeConfigFile(new Map(Object.entries(values)), format));
-      const { settings } = readConfigFile({ name: 'app', format, bytes }, new Map());
-      expect(liveValue(settings)).toEqual(liveValue(Object.entries(values)));
-    }),
-    RUNS,
-  );
-});
+it.each(['json', 'yaml', 'toml'] as const)(
+  'a %s copy of overlapping settings has the same live value',
+  async (format) => {
+    await fc.assert(
+      fc.property(overlapping, (values) => {
+        const bytes = Buffer.from(writeConfigFile(new Map(Object.entries(values)), format));
+        const { settings } = readConfigFile({ name: 'app', format, bytes }, new Map());
+        expect(liveValue(settings)).toEqual(liveValue(Object.entries(values)));
+      }),
+      RUNS,
+    );
+  },
+);
 
-it.each(['json', 'env', 'properties'] as const)('a %s export of overlapping settings imports unchanged', (format) => {
-  fc.assert(
-    fc.property(overlapping, (values) => {
-      expect(imported(format, exported(values, format), values)).toEqual({ changed: [], warnings: [] });
-    }),
-    RUNS,
-  );
-});
+it.each(['json', 'env', 'properties'] as const)(
+  'a %s export of overlapping settings imports unchanged',
+  async (format) => {
+    await fc.assert(
+      fc.property(overlapping, (values) => {
+        expect(imported(format, exported(values, format), values)).toEqual({ changed: [], warnings: [] });
+      }),
+      RUNS,
+    );
+  },
+);
 
 it('the env export shows an object with the settings that override it', () => {
   expect(exported(BOTH, 'env')).toBe(`DB='{"host":"new","port":1}'\nDB_HOST=new\n`);

@@ -8,8 +8,8 @@ import { compileSchema, WorkBudget } from '@latchkey/config/schemas';
 const read = (format: 'env' | 'yaml' | 'properties', text: string, current = {}) =>
   readConfigFile({ name: 'app', format, bytes: Buffer.from(text) }, new Map(Object.entries(current)));
 
-it('the env export writes the variable name of a key, and the import finds the key again', () => {
-  fc.assert(
+it('the env export writes the variable name of a key, and the import finds the key again', async () => {
+  await fc.assert(
     fc.property(fc.string({ minLength: 1 }), (key) => {
       expect(parse(writeConfigFile(new Map([[key, 1]]), 'env'))).toEqual({ [variableName(key)]: '1' });
       expect([...read('env', `${variableName(key)}=2`, { [key]: 1 }).settings]).toEqual([[key, 2]]);

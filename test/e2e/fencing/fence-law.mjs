@@ -26,7 +26,7 @@ export async function checkLaw({ source, seed, numRuns, ...libraries }) {
   const world = await connect(source, libraries);
   const outcomes = { resolved: 0, stale: 0, failed: 0 };
   let count = 0;
-  const property = fc.asyncProperty(program, async (steps) => {
+  const property = fc.property(program, async (steps) => {
     outcomes[await new Run(world, `${source}/${count++}`).check(steps)]++;
   });
   // Cases that once broke the law, and the same without a rival.

@@ -154,7 +154,7 @@ describe.each(POOLS)('a lock with %s as its fence', (_, source) => {
     });
     const balance = async (): Promise<number> =>
       (await queryOnce(database.url, 'TABLE account'))[0]?.['balance'] as number;
-    const property = fc.asyncProperty(fc.array(holder, { minLength: 2, maxLength: 4 }), async (holders) => {
+    const property = fc.property(fc.array(holder, { minLength: 2, maxLength: 4 }), async (holders) => {
       await queryOnce(database.url, 'DELETE FROM account; INSERT INTO account VALUES (0)');
       const writes: Promise<unknown>[] = [];
       let wakeFormer = (): Promise<unknown> => Promise.resolve();

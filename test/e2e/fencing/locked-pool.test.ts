@@ -146,6 +146,7 @@ it('counts every deposit, in whatever order its callers take the lock and a conn
     () => inPg((sql) => accounts.run(null, () => deposit(sql))),
     ...[1, 2].map(() => () => inTypeOrm((sql) => accounts.run(sql, () => deposit(sql)))),
   ];
-  await Promise.all(fc.sample(fc.constantFrom(...calls), { seed: 1, numRuns: 50 }).map((call) => call()));
+  const chosen = await fc.sample(fc.constantFrom(...calls), { seed: 1, numRuns: 50 });
+  await Promise.all(chosen.map((call) => call()));
   expect(await balance()).toBe(50);
 });

@@ -72,7 +72,7 @@ async function play(steps: readonly Step[]): Promise<void> {
 
 it('staleMs covers the age of a value through pauses, silence, invalid writes and stuck hooks', async () => {
   const numRuns = environmentNumber('FRESHNESS_RUNS', 30);
-  await fc.assert(fc.asyncProperty(fc.array(STEP, { minLength: 2, maxLength: 6 }), play), { numRuns });
+  await fc.assert(fc.property(fc.array(STEP, { minLength: 2, maxLength: 6 }), play), { numRuns });
 });
 
 it.each([1, 3])('an idle client of %i nodes shows 0, for one read an interval', async (nodes) => {

@@ -86,7 +86,8 @@ const JOB = fc.record({
 it('says of generated jobs what "latchkey jobs" says', async () => {
   await using healthy = await client();
   await using stalled = await client(STALLED);
-  for (const [index, job] of fc.sample(JOB, { numRuns: 150, seed: 1 }).entries()) {
+  const generated = await fc.sample(JOB, { numRuns: 150, seed: 1 });
+  for (const [index, job] of generated.entries()) {
     const keys = new CronKeys(`é${Math.floor(index / 3)}${['', '/run', '/lease-1'][index % 3]}`);
     const { fencingToken } =
       job.holder === null ? { fencingToken: 1 } : await { healthy, stalled }[job.holder].lock(keys.claim).acquire();
@@ -183,7 +184,8 @@ it('names only what the caller may read, and sums the rest', async () => {
 it('stays valid and complete with odd names and garbage in the keys', { tags: ['promtool'] }, async () => {
   const fields =
     'schedules expression sinceMs outcome fireTimeMs entered lastSuccess endedAtMs unresolved missed names count failing toString';
-  const garbage = fc.sample(fc.object({ key: fc.constantFrom(...fields.split(' ')), maxDepth: 2 }), 600);
+  const objects = fc.object({ key: fc.constantFrom(...fields.split(' ')), maxDepth: 2 });
+  const garbage = await fc.sample(objects, { numRuns: 600 });
   const names = [
     '',
     '"',

@@ -109,7 +109,7 @@ it('no history changes, deletes or shows a secret without a call that says so', 
   });
   const starts = fc.constantFrom('secret', 'plain', 'field');
   return fc.assert(
-    fc.asyncProperty(starts, fc.array(steps, { minLength: 4, maxLength: 10 }), async (start, history) => {
+    fc.property(starts, fc.array(steps, { minLength: 4, maxLength: 10 }), async (start, history) => {
       const config = newConfig();
       const revisions = [(await config.set('max', 0)).revision];
       if (start === 'plain') revisions.push((await config.set(KEY, 'hunter')).revision);
@@ -186,7 +186,7 @@ it('a copy through a file keeps its secrets secret, or fails', () => {
     format: fc.constantFrom(...FORMATS),
   });
   return fc.assert(
-    fc.asyncProperty(copies, async ({ secret: [key, value], plain, format }) => {
+    fc.property(copies, async ({ secret: [key, value], plain, format }) => {
       const [source, target] = [newConfig(), newConfig()];
       await source.apply([
         { key: plain[0], value: plain[1] },

@@ -79,7 +79,7 @@ const GUARDED: Readonly<Record<string, (config: ConfigClient, scene: Scene) => P
 
 it.each(Object.entries(GUARDED))('a guarded write neither replaces a secret nor shows its field: %s', (_name, write) =>
   fc.assert(
-    fc.asyncProperty(scenes, async (scene) => {
+    fc.property(scenes, async (scene) => {
       const config = newNamespace();
       if (scene.isStored) await config.set(scene.key, { port: 0 });
       await config.set(scene.secret, KEPT, SECRET);
@@ -97,7 +97,7 @@ it.each(Object.entries(GUARDED))('a guarded write neither replaces a secret nor 
 it("a diff says secret exactly where it masks, and shows another number's value", () => {
   const path = fc.tuple(fc.constantFrom('tenants', 'TENANTS'), fc.constantFrom('17', '42', '1'), fc.constant('hook'));
   return fc.assert(
-    fc.asyncProperty(
+    fc.property(
       path,
       fc.integer({ min: 1, max: 3 }),
       fc.constantFrom('/', '.', '__'),

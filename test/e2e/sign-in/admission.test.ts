@@ -34,7 +34,7 @@ const CHECKS: Readonly<Record<(typeof FAULTS)[number], string>> = {
 
 const value = fc.constantFrom(...VALUES);
 const values = fc.uniqueArray(value, { minLength: 1, maxLength: 2 });
-const RULES = fc.sample(
+const RULES = await fc.sample(
   fc.record({
     issuer: fc.nat(1),
     audience: fc.constantFrom(...AUDIENCES),
@@ -54,7 +54,7 @@ const claim = fc.oneof(
 const mostly = <Value>(usual: Value, other: fc.Arbitrary<Value>): fc.Arbitrary<Value> =>
   fc.oneof({ weight: 4, arbitrary: fc.constant(usual) }, other);
 /** Each begins as one that a rule admits, so that most refusals are near misses. */
-const JWTS = fc.sample(
+const JWTS = await fc.sample(
   fc.constantFrom(...RULES).chain(({ issuer, audience, claims: { team, stage, pod } }) =>
     fc.record({
       issuer: mostly(issuer, fc.nat(2)),

@@ -125,7 +125,7 @@ describe('asking to stop', () => {
   it('always leaves a process that works, and lets one go if there are two', async () => {
     const kinds = fc.array(fc.constantFrom('healthy', ...KIND_NAMES), { maxLength: 3 });
     const delays = fc.array(fc.constantFrom(0, 1, 200, 800, 3_000), { minLength: 4, maxLength: 4 });
-    const law = fc.asyncProperty(kinds, delays, async (others, delaysMs) => {
+    const law = fc.property(kinds, delays, async (others, delaysMs) => {
       const { clock, standbys, settle, mayStop } = await start();
       await standbys.set(...others.map((kind) => KINDS[kind]));
       const working = ['healthy', ...others].flatMap((kind, index) => (/healthy|unlinked/.test(kind) ? index : []));

@@ -18,8 +18,8 @@ const EITHER_VERDICT_MIN = 300;
 const BAD_OF_EACH_FAULT_MIN = 20;
 
 describe('both checkers on executions of a store that works', () => {
-  it('accept what really happened, however the operations overlap and whatever answers are lost', () => {
-    fc.assert(
+  it('accept what really happened, however the operations overlap and whatever answers are lost', async () => {
+    await fc.assert(
       fc.property(steps(1, LONG), (program) => {
         const history = execute(program, { type: 'none' });
         expect(checkByRevision(history)).toEqual([]);
@@ -31,9 +31,9 @@ describe('both checkers on executions of a store that works', () => {
 });
 
 describe('both checkers on executions of a store with one fault, against all orders tried', () => {
-  it('reject those that no order explains; the search rejects no other', () => {
+  it('reject those that no order explains; the search rejects no other', async () => {
     const rejected = new Map<Fault['type'], number>();
-    fc.assert(
+    await fc.assert(
       fc.property(faultyRuns(TINY - 1, TINY), ({ program, fault }) => {
         const history = execute(program, fault);
         const isGood = areRegistersLinearizable(history.operations);
@@ -49,9 +49,9 @@ describe('both checkers on executions of a store with one fault, against all ord
     }
   });
 
-  it('never disagree so that the search rejects what the check by revision accepts, in long histories', () => {
+  it('never disagree so that the search rejects what the check by revision accepts, in long histories', async () => {
     let rejected = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(faultyRuns(LONG / 2, LONG), ({ program, fault }) => {
         const history = execute(program, fault);
         const { verdict } = checkRegistersBySearch(history.operations);
@@ -80,9 +80,9 @@ describe('the search on arbitrary histories, compared with trying all orders', (
     { weight: 1, arbitrary: writes.map(refused) },
   );
 
-  it('agrees with the definition, also where values are written more than once', () => {
+  it('agrees with the definition, also where values are written more than once', async () => {
     const seen = { linearizable: 0, violation: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operations, { minLength: 1, maxLength: TINY, size: 'max' }), (history) => {
         const truth = areRegistersLinearizable(history) ? 'linearizable' : 'violation';
         seen[truth] += 1;

@@ -126,9 +126,9 @@ describe('locks by search, against all orders tried', () => {
     { weight: 2, arbitrary: who.map(([holder, [atMs], token]) => mayRunOut(holder, atMs, token)) },
   );
 
-  it('agrees with a lock whose unseen tokens are all tried', () => {
+  it('agrees with a lock whose unseen tokens are all tried', async () => {
     const seen = { linearizable: 0, violation: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operations, { minLength: 1, maxLength: TINY }), (history) => {
         const truth = hasOrder(history, isExplained) ? 'linearizable' : 'violation';
         seen[truth] += 1;

@@ -7,9 +7,9 @@ const SIZE = 70;
 const RUNS = 500;
 
 describe('the set of taken operations', () => {
-  it('has the same key exactly when it holds the same numbers, however it came to hold them', () => {
+  it('has the same key exactly when it holds the same numbers, however it came to hold them', async () => {
     const toggles = fc.array(fc.nat(SIZE - 1), { maxLength: 3 * SIZE, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(toggles, fc.nat(SIZE - 1), (numbers, other) => {
         const toggled = new TakenSet(SIZE);
         const truth = new Set<number>();

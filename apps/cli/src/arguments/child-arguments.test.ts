@@ -34,7 +34,7 @@ const OWN = ['--json', '--endpoints', '--timeout=1s', '--key'];
 it('gives the program all of its arguments, or refuses one that could be meant for the CLI', async () => {
   const args = fc.array(fc.constantFrom(...FOREIGN, ...OWN, '--'), { maxLength: 4 });
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...RUNNERS), fc.boolean(), args, async (runner, isSeparated, given) => {
+    fc.property(fc.constantFrom(...RUNNERS), fc.boolean(), args, async (runner, isSeparated, given) => {
       const outcome = await parse([...runner.split(' '), ...(isSeparated ? ['--'] : []), './deploy.sh', ...given]);
       const first = given.find((word) => word === '--' || OWN.includes(word)) ?? '--';
       if (isSeparated || first === '--') expect(outcome).toEqual(['a', ['./deploy.sh', ...given]]);

@@ -23,7 +23,7 @@ function worldOf(...nodes: readonly string[]): ClientWorld {
 it('starts promptly if the endpoints that respond serve one cluster, and is refused otherwise', async () => {
   const layouts = fc.array(fc.constantFrom('a', 'b', 'silent', 'down'), { minLength: 3, maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(layouts, async (nodes) => {
+    fc.property(layouts, async (nodes) => {
       const clusterCount = (['a', 'b'] as const).filter((each) => nodes.includes(each)).length;
       fc.pre(clusterCount > 0);
       const world = worldOf(...nodes);

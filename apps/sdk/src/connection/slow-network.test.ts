@@ -36,7 +36,7 @@ const endpointCounts = fc.constantFrom(1, 3);
 
 it('connects as soon as the first attempt finishes, with a whole session, and ends the other attempts', () =>
   fc.assert(
-    fc.asyncProperty(endpointCounts, fc.nat(50_000), async (count, connectMs) => {
+    fc.property(endpointCounts, fc.nat(50_000), async (count, connectMs) => {
       const { world, link } = slowWorld(count);
       link.connectMs = connectMs;
       const core = world.makeCore();
@@ -50,7 +50,7 @@ it('connects as soon as the first attempt finishes, with a whole session, and en
 
 it('stays connected, and sends a write once, when the round trip grows to a quarter of the TTL', () =>
   fc.assert(
-    fc.asyncProperty(endpointCounts, fc.nat(SESSION_TTL_MS / 4), fc.nat(4_000), async (count, delayMs, startMs) => {
+    fc.property(endpointCounts, fc.nat(SESSION_TTL_MS / 4), fc.nat(4_000), async (count, delayMs, startMs) => {
       const { world, link } = slowWorld(count);
       const { core, client } = await world.connect();
       const lock = await world.finish(client.lock('l').acquire(), 500 + startMs);
@@ -66,7 +66,7 @@ it('stays connected, and sends a write once, when the round trip grows to a quar
 
 it('keeps a lock and finishes a read when responses take up to 6 s, however long connecting takes', () =>
   fc.assert(
-    fc.asyncProperty(endpointCounts, fc.nat(6_000), fc.nat(8_000), async (count, delayMs, connectMs) => {
+    fc.property(endpointCounts, fc.nat(6_000), fc.nat(8_000), async (count, delayMs, connectMs) => {
       const { world, link } = slowWorld(count);
       const { client } = await world.connect();
       const lock = await world.finish(client.lock('l').acquire());

@@ -169,7 +169,7 @@ describe('catchUp', () => {
     expect([starts.length, await a.lastRun()]).toMatchObject([2, { outcome: 'failed', error: 'Error: no paper' }]);
   });
 
-  it('finds the same latest fire time as a walk through all of them', () => {
+  it('finds the same latest fire time as a walk through all of them', async () => {
     const cases = fc.tuple(
       fc.constantFrom('*/20 * * * *', '0,1 30 2 * * *', '@daily'),
       fc.nat(7_200_000),
@@ -182,6 +182,6 @@ describe('catchUp', () => {
       while (schedule(expected) <= afterMs + downMs) expected = schedule(expected);
       expect(latestOrNext(schedule, { afterMs, nowMs: afterMs + downMs })).toBe(expected);
     });
-    fc.assert(property, { numRuns: 30 });
+    await fc.assert(property, { numRuns: 30 });
   });
 });

@@ -18,7 +18,7 @@ it.each(['', '90', '0s', '-5s', '999ms', '367d', '1M', '5 minutes', '1s!'])('@ev
   expect(() => parseSchedule(`@every ${text}`, 'UTC')).toThrow('an interval');
 });
 
-it('gives UTC, which takes a faster path, the fire times of the zone Etc/UTC', () => {
+it('gives UTC, which takes a faster path, the fire times of the zone Etc/UTC', async () => {
   const fields = fc.tuple(
     fc.constantFrom('', '*', '59', '0/7'),
     fc.constantFrom('*', '0', '59', '5-20/4'),
@@ -36,7 +36,7 @@ it('gives UTC, which takes a faster path, the fire times of the zone Etc/UTC', (
   const times = fc
     .tuple(fc.nat(70_000_000), fc.constantFrom(-1, 0, 1, 30_500))
     .map(([minutes, ms]) => minutes * 60_000 + ms);
-  fc.assert(
+  await fc.assert(
     fc.property(expressions, times, (expression, afterMs) => {
       expect(parseSchedule(expression, 'UTC')(afterMs)).toBe(parseSchedule(expression, 'Etc/UTC')(afterMs));
     }),

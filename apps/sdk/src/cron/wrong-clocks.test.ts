@@ -55,7 +55,7 @@ it("runs every fire time once and on time by the cluster's clock, whatever the r
     fc.array(REPLICA, { minLength: 1, maxLength: 3 }),
     fc.constantFrom(false, true, 'all' as const),
   ] as const;
-  const property = fc.asyncProperty(...cases, async (replicas, catchUp) => {
+  const property = fc.property(...cases, async (replicas, catchUp) => {
     const { starts, firstMs } = await startsOf(replicas, { catchUp });
     const expected = Array.from({ length: 10 }, (_, index) => ({ fireMs: firstMs + index * PERIOD_MS, lateMs: 0 }));
     expect(starts).toEqual(expected);

@@ -59,9 +59,9 @@ describe('the text of an error', () => {
     expect(textsOf(new Error(message)).stored).toBe(`Error: ${message}`);
   });
 
-  it('keeps its start and its root cause, however long the chain and its messages', () => {
+  it('keeps its start and its root cause, however long the chain and its messages', async () => {
     const lengths = fc.array(fc.nat(300), { minLength: 1, maxLength: 40, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(lengths, fc.nat(2_000), (wrappers, rootLength) => {
         const root = coded(`disk full ${'r'.repeat(rootLength)}`, 'ENOSPC');
         const { stored, logged } = textsOf(
@@ -74,7 +74,7 @@ describe('the text of an error', () => {
     );
   });
 
-  it('is bounded for any value, thrown or as a cause', () => {
+  it('is bounded for any value, thrown or as a cause', async () => {
     const cycle = new Error('cycle');
     cycle.cause = wrapped(cycle);
     const endless = (): object => Object.defineProperty({}, 'cause', { get: endless });
@@ -84,7 +84,8 @@ describe('the text of an error', () => {
       Object.defineProperty(new Error('x'), name, { get: fail }),
     );
     const huge = [new Error('x'.repeat(1e6)), new AggregateError(Array.from({ length: 1e5 }, (_, index) => index))];
-    const generated = fc.sample(fc.anything({ withBigInt: true, withNullPrototype: true, withMap: true }), 100);
+    const anything = fc.anything({ withBigInt: true, withNullPrototype: true, withMap: true });
+    const generated = await fc.sample(anything, { numRuns: 100 });
     for (const value of [cycle, endless(), revoked.proxy, Symbol('s'), ...trapped, ...huge, ...generated])
       for (const { stored, logged, stack } of [textsOf(value), textsOf(wrapped(value)), textsOf(value, 'secret')]) {
         expect(stored.length).toBeLessThanOrEqual(200);
@@ -116,13 +117,13 @@ describe('secrets in an error', () => {
     (text) => wrapped(new AggregateError([new Error(text)]), 'o'.repeat(300)),
   ];
 
-  it('never include a password, whatever its form, its characters and its place', () => {
+  it('never include a password, whatever its form, its characters and its place', async () => {
     const unit = fc.constantFrom(MARK, MARK, '12', '://', 'a=', ...'@:/?#&;=%\'"\\{}[], \n'.split(''));
     const password = fc.string({ unit }).map((text) => text + MARK);
     const connection = fc.tuple(fc.constantFrom(...FORMS), password).map(([form, text]) => form(text));
     const offset = fc.tuple(fc.constantFrom(60, 100, 200, 1_000, 8_000), fc.nat(60)).map(([cut, back]) => cut - back);
     const connections = fc.array(connection, { minLength: 1, maxLength: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(connections, fc.constantFrom(...PLACES), offset, (texts, place, length) => {
         const error = place(`${'.'.repeat(length)} ${texts.join(' or ')} refused`);
         expect(JSON.stringify(textsOf(error))).not.toContain(MARK);

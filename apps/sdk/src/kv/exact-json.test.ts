@@ -39,8 +39,8 @@ describe('writing JSON', () => {
     expect(stringifyExactly(value, 'value')).toBe(JSON.stringify(value));
   });
 
-  it('can read back whatever it writes', () => {
-    fc.assert(
+  it('can read back whatever it writes', async () => {
+    await fc.assert(
       fc.property(fc.json(), (text) => {
         expect(parseExactly(stringifyExactly(JSON.parse(text), 'value'))).toEqual(JSON.parse(text));
       }),

@@ -34,7 +34,7 @@ it('generated callers hold one at a time, until their end or their limit, and ar
   });
   const STEP_MS = 50;
   let runCount = 0;
-  const law = fc.asyncProperty(fc.array(caller, { minLength: 2, maxLength: 5 }), async (callers) => {
+  const law = fc.property(fc.array(caller, { minLength: 2, maxLength: 5 }), async (callers) => {
     const name = `orders/${(runCount += 1)}`;
     let [step, isDone] = [0, false];
     const signals: AbortSignal[] = [];

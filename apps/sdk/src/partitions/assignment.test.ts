@@ -24,8 +24,8 @@ const situations = fc.record({
 });
 
 describe('the assignment', () => {
-  it('gives each name to one member within its max, balances the settled ones, and is then stable', () => {
-    fc.assert(
+  it('gives each name to one member within its max, balances the settled ones, and is then stable', async () => {
+    await fc.assert(
       fc.property(situations, ({ names, members, previous }) => {
         const result = assign(names, members, previous);
         const all = [...result.values()].flat();
@@ -52,7 +52,7 @@ describe('the assignment', () => {
     );
   });
 
-  it('passes on each failing name that another member can take, fills the members, and is then stable', () => {
+  it('passes on each failing name that another member can take, fills the members, and is then stable', async () => {
     const failedOn = fc.uniqueArray(
       fc.nat(5).map((index) => `m${index}`),
       { minLength: 1 },
@@ -65,7 +65,7 @@ describe('the assignment', () => {
     });
     const histories = fc.array(fc.tuple(fc.nat(20).map(String), record)).map((list) => ({ failures: new Map(list) }));
     const limits = fc.array(fc.option(fc.nat(3), { nil: undefined }));
-    fc.assert(
+    await fc.assert(
       fc.property(situations, histories, limits, ({ names, previous, ...given }, history, limit) => {
         const members = given.members.map((each, index) => ({ ...each, limit: limit[index] }));
         const result = assign(names, members, previous, history);
@@ -90,8 +90,8 @@ describe('the assignment', () => {
     return { names, members, before: assign(names, members, new Map()) };
   });
 
-  it("moves only a newcomer's share, once it has settled, and only a leaver's share", () => {
-    fc.assert(
+  it("moves only a newcomer's share, once it has settled, and only a leaver's share", async () => {
+    await fc.assert(
       fc.property(groups, ({ names, members, before }) => {
         const moves = (now: Assignee[]) => movesBetween(before, assign(names, now, before));
         expect(moves([...members, member('new', false)])).toBe(0);
@@ -101,8 +101,8 @@ describe('the assignment', () => {
     );
   });
 
-  it('moves each name once in a start-first deploy, in either order', () => {
-    fc.assert(
+  it('moves each name once in a start-first deploy, in either order', async () => {
+    await fc.assert(
       fc.property(groups, fc.boolean(), ({ names, members, before }, isReversed) => {
         let [living, current, moves] = [members, before, 0];
         for (const old of isReversed ? members.toReversed() : members) {

@@ -31,9 +31,9 @@ const ANSWERED = 100_000;
 const FEW_BYTES = 4 * 1024 * 1024;
 
 describe('unanswered requests', () => {
-  it('are those that were added and not taken out, whichever are answered first', () => {
+  it('are those that were added and not taken out, whichever are answered first', async () => {
     const step = fc.oneof({ weight: 3, arbitrary: fc.constant('add' as const) }, { weight: 2, arbitrary: fc.nat() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: MAX_STEPS, size: 'max' }), (steps) => {
         const unanswered = new UnansweredRequests();
         const model: PendingRequest[] = [];

@@ -73,7 +73,7 @@ const programs = fc.record({
 
 it('keeps a lock until its function ends, and resolves no call whose signal aborted', async () => {
   vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const law = fc.asyncProperty(programs, async ({ functions, end, isFromInside, losesSession }) => {
+  const law = fc.property(programs, async ({ functions, end, isFromInside, losesSession }) => {
     await using cluster = await startCluster({ nodes: 1 }, { time: 'manual', random: () => 0.5 });
     const [client, observer] = [await cluster.connect(), await cluster.connect()];
     let step = 0;

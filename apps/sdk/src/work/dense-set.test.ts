@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DenseSet } from './dense-set.js';
 
-it('has the members that a Set would have', () => {
-  fc.assert(
+it('has the members that a Set would have', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), fc.nat(4)), { minLength: 10 }), (steps) => {
       const members = Array.from({ length: 5 }, (_, name) => ({ name, index: -1 }));
       const [dense, model] = [new DenseSet<(typeof members)[number]>(), new Set<object>()];

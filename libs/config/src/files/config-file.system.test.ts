@@ -35,8 +35,8 @@ describe.each([
     expect(() => read(format, Buffer.from(text, encoding))).toThrow(/^app:\d: .*save the file as UTF-8$/);
   });
 
-  it('gives settings or a ConfigFileError after any edit', () => {
-    fc.assert(
+  it('gives settings or a ConfigFileError after any edit', async () => {
+    await fc.assert(
       fc.property(fc.nat(text.length), fc.nat(5), fc.string(), (at, cut, inserted) => {
         try {
           read(format, text.slice(0, at) + inserted + text.slice(at + cut));
@@ -302,8 +302,8 @@ describe('writing', () => {
   const value = fc.oneof(leaf, leaf, fc.array(leaf, { maxLength: 3 }), fc.dictionary(text, leaf, { maxKeys: 3 }));
   const settings = fc.dictionary(key, value, { maxKeys: 4 }).map((values) => JSON.parse(JSON.stringify(values)));
 
-  it.each(CONFIG_FORMATS)('%s is stable, and reads back as the same settings', (format) => {
-    fc.assert(
+  it.each(CONFIG_FORMATS)('%s is stable, and reads back as the same settings', async (format) => {
+    await fc.assert(
       fc.property(settings, (values) => {
         let written;
         try {
@@ -319,8 +319,8 @@ describe('writing', () => {
     );
   });
 
-  it('PyYAML reads the YAML export as JSON readers read the JSON export', { tags: ['pyyaml'] }, () => {
-    const samples = fc.sample(settings, RUNS);
+  it('PyYAML reads the YAML export as JSON readers read the JSON export', { tags: ['pyyaml'] }, async () => {
+    const samples = await fc.sample(settings, RUNS);
     const script =
       'import json, sys, yaml; print(json.dumps([yaml.safe_load(text) for text in json.load(sys.stdin.buffer)]))';
     const input = JSON.stringify(samples.map((values) => write('yaml', values)));
@@ -336,9 +336,9 @@ describe('writing', () => {
 
   it.each(['variable', 'stored'] as const)(
     'env with %s names reads back, also for keys that share a variable name',
-    (names) => {
+    async (names) => {
       const keys = fc.subarray(['a_b', 'A_b', 'a-b', 'a.b', 'a/b', 'apiKey', 'HTTP_PROXY', 'http_proxy']);
-      fc.assert(
+      await fc.assert(
         fc.property(keys, (chosen) => {
           const values = Object.fromEntries(chosen.map((each) => [each, each]));
           const written = writeConfigFile(new Map(Object.entries(values)), 'env', names);

@@ -9,10 +9,10 @@ function validatorOf(schema: unknown, prefix: string) {
 const nested = (names: readonly string[], value: unknown): unknown =>
   names.reduceRight((inner, name) => ({ [name]: inner }), value);
 
-it.each([{ type: 'integer', minimum: 1 }, { minimum: 1 }])('%j judges a field as it judges the key', (schema) => {
+it.each([{ type: 'integer', minimum: 1 }, { minimum: 1 }])('%j judges a field as it judges the key', async (schema) => {
   const names = fc.array(fc.constantFrom('a', 'ab', 'b'), { minLength: 2, maxLength: 4 });
   const validators = ['a/', 'a/a', 'a/b/'].map((prefix) => ({ prefix, validate: validatorOf(schema, prefix) }));
-  fc.assert(
+  await fc.assert(
     fc.property(names, fc.nat(2), fc.nat(1), fc.constantFrom(...validators), (path, cut, value, each) => {
       const key = path.slice(0, cut + 1).join('/');
       fc.pre(each.prefix.startsWith(`${key}/`));

@@ -72,7 +72,7 @@ export const checkpointModelCheck: ConformanceCheck<CheckpointStoreFactory> = {
     onNewCheckpointPlace(factory, async (place) => {
       // Each run continues on the previous run's data, because creating a store can be slow.
       const model = new Model();
-      const property = fc.asyncProperty(fc.array(stepArbitrary, { maxLength: MAX_STEPS }), async (steps) => {
+      const property = fc.property(fc.array(stepArbitrary, { maxLength: MAX_STEPS }), async (steps) => {
         let stores = await restarted(place, model);
         for (const step of steps) stores = await take(step, { place, model, stores });
         await restarted(place, model);

@@ -39,7 +39,7 @@ export const modelCheck: ConformanceCheck<LogStoreFactory> = {
   run: (factory) =>
     onNewPlace(factory, async (place) => {
       const model: Model = { hardState: hardState(0), entries: [] };
-      const property = fc.asyncProperty(fc.array(stepArbitrary, { maxLength: MAX_STEPS }), (steps) =>
+      const property = fc.property(fc.array(stepArbitrary, { maxLength: MAX_STEPS }), (steps) =>
         runSteps(place, model, steps),
       );
       await fc.assert(property, { numRuns: RUNS, seed: SEED, endOnFailure: true });

@@ -9,12 +9,12 @@ const nearFolder = fc
   .map(([folder, length, end]) => folder.slice(0, length) + end);
 const compare = (one: string, other: string): number => Buffer.compare(Buffer.from(one), Buffer.from(other));
 
-it('refuses a deletion exactly if it covers keys on both sides of the edge of a folder', () => {
+it('refuses a deletion exactly if it covers keys on both sides of the edge of a folder', async () => {
   const ranges = fc.oneof(
     fc.record({ prefix: nearFolder }),
     fc.record({ from: nearFolder, to: nearFolder.filter((each) => each !== '') }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(ranges, fc.boolean(), (range, isNested) => {
       const covers = (key: string): boolean =>
         'prefix' in range ? key.startsWith(range.prefix) : compare(range.from, key) <= 0 && compare(key, range.to) < 0;

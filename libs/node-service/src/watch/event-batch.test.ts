@@ -48,7 +48,7 @@ function expectExact(revisions: readonly PastRevisionEvents[], indexed: readonly
   expect(RANGES.map((range) => [summaryOf(atOnce(batch.matching(range))), batch.overlaps(range)])).toEqual(expected);
 }
 
-it('gives each range exactly its events, in order and by revision', () => {
+it('gives each range exactly its events, in order and by revision', async () => {
   const write = fc.oneof(
     fc.shuffledSubarray(KEYS).map((keys) =>
       txn(
@@ -58,7 +58,7 @@ it('gives each range exactly its events, in order and by revision', () => {
     ),
     fc.constantFrom(...KEYS).map((each) => delPrefix(each)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(write, { maxLength: 5 }), fc.subarray(KEYS), (writes, indexed) =>
       expectExact(new TestMachine().run(...writes).revisions, indexed),
     ),

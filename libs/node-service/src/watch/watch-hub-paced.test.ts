@@ -69,12 +69,12 @@ function world(tickMs: number) {
   return { log, hub, timers, turn, put, watch };
 }
 
-it('gives each watch every revision once and in order, wherever the work is interrupted', () => {
+it('gives each watch every revision once and in order, wherever the work is interrupted', async () => {
   const actions = fc.array(fc.constantFrom('put', 'large', 'turn', 'turn', 'turn', 'watch', 'resume', 'toggle'), {
     minLength: 40,
     maxLength: 120,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(actions, (list) => {
       const { log, hub, turn, put, watch } = world(SHARE_MS);
       const watchers = [{ from: 2, sink: watch(null) }];

@@ -100,7 +100,7 @@ it('gives a watch each revision once, in order and only while it is allowed, wha
     minLength: 50,
     maxLength: 70,
   });
-  const property = fc.asyncProperty(scripts, async (script) => {
+  const property = fc.property(scripts, async (script) => {
     const story = new Story();
     for (const [action, choice] of script) await story.act(action, choice);
     story.unblockAll();

@@ -66,8 +66,8 @@ describe('log', () => {
     expect(() => newLog(entriesOfTerms(1)).append(batch)).toThrow(InvariantViolation);
   });
 
-  it('behaves like a plain list through any appends, truncations and compactions', () => {
-    fc.assert(
+  it('behaves like a plain list through any appends, truncations and compactions', async () => {
+    await fc.assert(
       fc.property(operations, fc.nat(80), (steps, limit) => {
         const log = newLog();
         let base = position(0, 0);
@@ -106,8 +106,8 @@ describe('log', () => {
     );
   });
 
-  it('finds by bisection what a walk along the terms finds', () => {
-    fc.assert(
+  it('finds by bisection what a walk along the terms finds', async () => {
+    await fc.assert(
       fc.property(termLists, fc.nat(70), (terms, limit) => {
         const log = newLog(entriesOfTerms(...terms));
         const atMost = terms.filter((value) => value <= limit).length;
@@ -117,9 +117,9 @@ describe('log', () => {
     );
   });
 
-  it('measures how many entries fit into a number of bytes', () => {
+  it('measures how many entries fit into a number of bytes', async () => {
     const sized = fc.array(fc.nat(50), { minLength: 1, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(sized, fc.nat(19), fc.nat(800), (sizes, start, maxBytes) => {
         const entries = sizes.map((size, position) => commandEntry(position + 1, 1, new Uint8Array(size)));
         const from = (start % entries.length) + 1;
@@ -270,8 +270,8 @@ describe('membership in the log, Raft §6', () => {
 });
 
 describe('up-to-date logs, Raft §5.4.1', () => {
-  it('compares the last terms first, then the lengths', () => {
-    fc.assert(
+  it('compares the last terms first, then the lengths', async () => {
+    await fc.assert(
       fc.property(termLists, termLists, (own, theirs) => {
         const candidate = { lastLogIndex: logIndex(theirs.length), lastLogTerm: term(theirs.at(-1) ?? 0) };
         const [ownTerm, theirTerm] = [own.at(-1) ?? 0, theirs.at(-1) ?? 0];

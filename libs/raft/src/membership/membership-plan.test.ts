@@ -118,9 +118,9 @@ describe('quorums along a sequence of changes (FAILURE-MODES 16, 17)', () => {
     fc.record({ type: fc.constant('setVoters' as const), voters: fc.subarray(NODES) }),
   );
 
-  it('overlap with those of the next membership: no two majorities can decide without each other', () => {
+  it('overlap with those of the next membership: no two majorities can decide without each other', async () => {
     let jointSteps = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { minLength: CHANGES_IN_A_ROW, maxLength: CHANGES_IN_A_ROW }), (changes) => {
         let current = membershipOf([N1, N2, N3], { learners: [N4, N5] });
         for (const wanted of changes) {

@@ -47,8 +47,8 @@ describe('quorum, Raft §5.2 and §6', () => {
     expect(quorumValue(nobody, () => 7)).toBe(-Infinity);
   });
 
-  it('of any two quorums shares a voter', () => {
-    fc.assert(
+  it('of any two quorums shares a voter', async () => {
+    await fc.assert(
       fc.property(memberships, someNodes(0), (membership, side) => {
         const inside = hasQuorum(membership, (node) => side.includes(node));
         const outside = hasQuorum(membership, (node) => !side.includes(node));
@@ -57,8 +57,8 @@ describe('quorum, Raft §5.2 and §6', () => {
     );
   });
 
-  it('has reached its value and no greater one', () => {
-    fc.assert(
+  it('has reached its value and no greater one', async () => {
+    await fc.assert(
       fc.property(memberships, values, (membership, all) => {
         const valueOf = valueIn(all);
         const reached = quorumValue(membership, valueOf);
@@ -68,8 +68,8 @@ describe('quorum, Raft §5.2 and §6', () => {
     );
   });
 
-  it('does not depend on learners', () => {
-    fc.assert(
+  it('does not depend on learners', async () => {
+    await fc.assert(
       fc.property(memberships, values, someNodes(0), (membership, all, learners) => {
         expect(quorumValue({ ...membership, learners }, valueIn(all))).toBe(quorumValue(membership, valueIn(all)));
       }),

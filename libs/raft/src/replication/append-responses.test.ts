@@ -61,10 +61,10 @@ describe('going back after a rejection, Raft §5.3', () => {
     if (rejection !== null) expect(nextIndexAfterRejection(logOf(leader), rejection)).toBe(to);
   });
 
-  it('always goes back, never behind where the logs part, and at most twice per term', () => {
+  it('always goes back, never behind where the logs part, and at most twice per term', async () => {
     // Both logs come from a common prefix, as Log Matching demands, and then differ in every entry.
     const rising = fc.array(fc.nat(2), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(rising, rising, rising, (prefix, leaderSteps, followerSteps) => {
         const grow = (start: number, steps: readonly number[], factor: number): number[] => {
           let last = start;
@@ -94,9 +94,9 @@ describe('going back after a rejection, Raft §5.3', () => {
     );
   });
 
-  it('goes back at least one entry whatever the answer says', () => {
+  it('goes back at least one entry whatever the answer says', async () => {
     const small = fc.nat(8);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), small, small, small, (prev, conflictTerm, conflictIndex, last) => {
         const lie = { ...rejected({ prevLogIndex: prev, lastLogIndex: last }), conflictTerm: term(conflictTerm) };
         const next = nextIndexAfterRejection(logOf([1, 1, 3, 3, 5]), {

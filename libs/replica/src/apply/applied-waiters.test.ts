@@ -8,7 +8,7 @@ const steps = fc.array(fc.tuple(fc.constantFrom('add', 'add', 'add', 'applied', 
   minLength: 20,
 });
 
-it('ends each wait once: when its index is applied and no sooner, at its deadline, or at a failure', () => {
+it('ends each wait once: when its index is applied and no sooner, at its deadline, or at a failure', async () => {
   const property = fc.property(steps, (script) => {
     const waiters = new AppliedWaiters();
     const ended: string[] = [];
@@ -39,5 +39,5 @@ it('ends each wait once: when its index is applied and no sooner, at its deadlin
       expect(waiters.nextDeadlineMs()).toBeGreaterThan(step === 'expire' ? timeMs : step === 'failAll' ? 6 : 0);
     }
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });

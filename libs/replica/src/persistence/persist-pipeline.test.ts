@@ -162,7 +162,7 @@ describe('group commit', () => {
       { maxLength: 30 },
     );
     await fc.assert(
-      fc.asyncProperty(steps, async (plan) => {
+      fc.property(steps, async (plan) => {
         const store = new ManualStore();
         const { pipeline, clock } = setUp(store);
         let expected: LogEntry[] = [];

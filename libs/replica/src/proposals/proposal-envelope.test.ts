@@ -24,9 +24,9 @@ const SLAB = new ByteSlab();
 const number48 = fc.integer({ min: 0, max: ENVELOPE_NUMBER_LIMIT - 1 });
 
 describe('proposal envelope', () => {
-  it('gives back every number and the command, whatever the leader stamps', () => {
+  it('gives back every number and the command, whatever the leader stamps', async () => {
     const numbers = fc.record({ incarnation: number48, sequence: number48, term: number48, ms: number48 });
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, fc.uint8Array(), ({ incarnation, sequence, term, ms }, command) => {
         const envelope = sealProposal({ incarnation, sequence }, command, SLAB);
         stampLeaderTerm(envelope, term);

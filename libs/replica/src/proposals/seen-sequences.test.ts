@@ -41,7 +41,7 @@ describe('sequences a leadership has seen', () => {
     expect(seen.add(TERM, sent(far))).toBe('seen');
   });
 
-  it('agrees with a set of all sequences, wherever the window moves', () => {
+  it('agrees with a set of all sequences, wherever the window moves', async () => {
     // Multiples of half a window apart, so that sequences often share a bit or a word.
     const near = fc
       .tuple(fc.nat(6), fc.constantFrom(0, 1, 2, 33, 3_000))
@@ -54,7 +54,7 @@ describe('sequences a leadership has seen', () => {
         expect(seen.add(TERM, sent(sequence))).toBe(isNew ? 'new' : 'seen');
       }
     });
-    fc.assert(law, { numRuns: 60 });
+    await fc.assert(law, { numRuns: 60 });
   });
 
   it('still knows sequence 0 after the next one', () => {

@@ -14,8 +14,8 @@ const anyRange: fc.Arbitrary<KeyRange> = fc.record({
 const keysIn = (range: KeyRange): string[] => KEYS.filter((key) => contains(range, key));
 
 describe('keys that a transaction has deleted', () => {
-  it('are counted once in any range, however the deletions overlap', () => {
-    fc.assert(
+  it('are counted once in any range, however the deletions overlap', async () => {
+    await fc.assert(
       fc.property(fc.array(anyRange, { maxLength: 6 }), anyRange, (deletions, read) => {
         const deleted = new DeletedRanges((range) => keysIn(range).length);
         for (const range of deletions) deleted.add(range);

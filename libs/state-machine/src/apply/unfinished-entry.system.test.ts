@@ -150,7 +150,7 @@ const entries = fc.record({
 });
 
 describe('an entry that is applied in steps', () => {
-  it('has the result and the rows of applying it at once, and is hidden from every reader until its last step', () => {
+  it('has the result and the rows of applying it at once, and is hidden from every reader until its last step', async () => {
     const property = fc.property(fc.array(entries, { maxLength: 12, size: 'max' }), fc.boolean(), (life, isSecured) => {
       const twins = new Twins(0);
       const signed = isSecured ? { credential: 't:admin' } : {};
@@ -172,7 +172,7 @@ describe('an entry that is applied in steps', () => {
         twins.stores[0].save(twins.whole.state.takeChanges()).rows,
       );
     });
-    fc.assert(property, { numRuns: 60 });
+    await fc.assert(property, { numRuns: 60 });
   });
 
   it('does not show in a checkpoint that was taken before it and is written meanwhile', () => {

@@ -36,7 +36,7 @@ const grantsOf = (
     maxLength: 4,
   });
 
-it('covers a range exactly if the grants allow every key that it can have', () => {
+it('covers a range exactly if the grants allow every key that it can have', async () => {
   const grants = fc.oneof(
     grantsOf(fc.constantFrom(...RESOURCES), fc.constantFrom(...PERMISSIONS.filter((each) => each !== 'admin'))),
     grantsOf(fc.constantFrom('key', 'config'), fc.constantFrom('read', 'write')),
@@ -56,7 +56,7 @@ it('covers a range exactly if the grants allow every key that it can have', () =
     }
     expect(wrong).toEqual([]);
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 it('covers all keys only for an administrator, or by a grant on each kind of resource', () => {

@@ -96,8 +96,8 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
     expect([1, 2].map((number) => instances.lastKnown(lease(number))?.name)).toEqual([undefined, 'orders']);
   });
 
-  it('keeps every key without a lease unchanged, and drops the leases and their keys', () => {
-    fc.assert(
+  it('keeps every key without a lease unchanged, and drops the leases and their keys', async () => {
+    await fc.assert(
       fc.property(workloads(STEPS_BEFORE), (steps) => {
         const old = new TestMachine();
         for (const step of steps) applyStep(old, step);
@@ -162,8 +162,8 @@ describe('the state of a new cluster, made from the rows of an old one', () => {
     expect(ended.map(({ value }) => value.at(-1))).toEqual([2, 3, 4]);
   });
 
-  it('is the same on every node, whatever comes afterwards', () => {
-    fc.assert(
+  it('is the same on every node, whatever comes afterwards', async () => {
+    await fc.assert(
       fc.property(workloads(STEPS_BEFORE), workloads(STEPS_AFTER), (before, after) => {
         const old = new TestMachine();
         for (const step of before) applyStep(old, step);

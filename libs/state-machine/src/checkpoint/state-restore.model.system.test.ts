@@ -27,8 +27,8 @@ function sweptRows(machine: TestMachine, store: RowStore): StateRow[] {
 }
 
 describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () => {
-  it('reads like the original, and gives the same results for all later entries', () => {
-    fc.assert(
+  it('reads like the original, and gives the same results for all later entries', async () => {
+    await fc.assert(
       fc.property(workloads(STEPS_BEFORE), workloads(STEPS_AFTER), (before, after) => {
         const machine = new TestMachine();
         const store = new RowStore();
@@ -55,8 +55,8 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
     );
   });
 
-  it('has the same rows as a machine that takes a single checkpoint at the end', () => {
-    fc.assert(
+  it('has the same rows as a machine that takes a single checkpoint at the end', async () => {
+    await fc.assert(
       fc.property(workloads(STEPS_BEFORE), (steps) => {
         const machine = new TestMachine();
         const withoutCheckpoints = new TestMachine();
@@ -77,8 +77,8 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
     );
   });
 
-  it('is the same when restored over a diverged state, of which nothing remains', () => {
-    fc.assert(
+  it('is the same when restored over a diverged state, of which nothing remains', async () => {
+    await fc.assert(
       fc.property(
         workloads(STEPS_BEFORE),
         workloads(STEPS_AFTER),
@@ -99,8 +99,8 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
     );
   });
 
-  it('does not report restored rows as changes, and ends with the same rows as the original', () => {
-    fc.assert(
+  it('does not report restored rows as changes, and ends with the same rows as the original', async () => {
+    await fc.assert(
       fc.property(workloads(STEPS_BEFORE), workloads(STEPS_AFTER), (before, after) => {
         const machine = new TestMachine();
         const store = new RowStore();
@@ -122,8 +122,8 @@ describe('a state restored from its checkpoints, FAILURE-MODES 25, 38, 45', () =
     );
   });
 
-  it('is what was there when the changes were taken, whatever happens before they are read', () => {
-    fc.assert(
+  it('is what was there when the changes were taken, whatever happens before they are read', async () => {
+    await fc.assert(
       fc.property(workloads(STEPS_BEFORE), workloads(STEPS_AFTER), (before, after) => {
         const machine = new TestMachine();
         const store = new RowStore();

@@ -203,8 +203,8 @@ describe('restore', () => {
     expect(everythingReadable(machine)).toEqual(everythingReadable(new StateMachine()));
   });
 
-  it('accepts the rows of any reachable state, including those produced by unusual commands', () => {
-    fc.assert(
+  it('accepts the rows of any reachable state, including those produced by unusual commands', async () => {
+    await fc.assert(
       fc.property(fc.array(arbitraryBatch, { maxLength: 12 }), (batches) => {
         const machine = new TestMachine();
         for (const { origin, commands } of batches) machine.apply(origin, commands);
@@ -302,8 +302,8 @@ describe('invalid state rows', () => {
     expect(() => restored([...rows, ...keyed], position)).toThrow('more idempotency keys');
   });
 
-  it('either restore or throw CorruptStateRows, whichever byte is changed', () => {
-    fc.assert(
+  it('either restore or throw CorruptStateRows, whichever byte is changed', async () => {
+    await fc.assert(
       fc.property(fc.nat(ROWS.length - 1), fc.nat(), fc.integer({ min: 1, max: 255 }), (at, anywhere, change) => {
         const { key, value } = ROWS[at] ?? { key: new Uint8Array(0), value: new Uint8Array(0) };
         const bytes = Uint8Array.of(...key, ...value);

@@ -115,7 +115,7 @@ describe('the margin above the quota', () => {
 });
 
 describe('the size of the data', () => {
-  it('is that of the current keys, also after a restore', () => {
+  it('is that of the current keys, also after a restore', async () => {
     const name = fc.constantFrom('a', 'ab', 'b');
     const command = fc.oneof(
       fc.tuple(name, fc.nat(300)).map(([key, length]) => put(key, 'v'.repeat(length))),
@@ -138,6 +138,6 @@ describe('the size of the data', () => {
       expect(state).toMatchObject(expected);
       expect(restored(rowsOf(state), { index: state.lastApplied, term: 1 })).toMatchObject(expected);
     });
-    fc.assert(holds);
+    await fc.assert(holds);
   });
 });

@@ -37,8 +37,8 @@ function apply(machine: StateMachine, batches: readonly CommandBatch[]) {
 }
 
 describe('the encoding of a group of batches', () => {
-  it('reads back, and is that of earlier releases for a single batch', () => {
-    fc.assert(
+  it('reads back, and is that of earlier releases for a single batch', async () => {
+    await fc.assert(
       fc.property(arbitraryBatch, fc.array(arbitraryBatch, { maxLength: 3 }), (first, others) => {
         fc.pre([first, ...others].every((batch) => encodeCommandBatch(batch).length < MAX_GROUP_BYTES / 5));
         expect(decodeEntry(encode([first, ...others]))).toEqual([first, ...others]);
@@ -81,8 +81,8 @@ describe('applying a group of batches', () => {
     }),
   );
 
-  it.each([0, Infinity])('has the effect of an entry for each, with %d records per step', (workPerStep) => {
-    fc.assert(
+  it.each([0, Infinity])('has the effect of an entry for each, with %d records per step', async (workPerStep) => {
+    await fc.assert(
       fc.property(fc.array(anyBatch, { minLength: 1, maxLength: 30, size: 'max' }), (generated) => {
         const batches = [plain(...LEASES.map((number) => grant(number))), ...generated];
         const [grouped, separate] = [new StateMachine({ workPerStep }), new StateMachine()];

@@ -24,8 +24,8 @@ const roundTrip = (batch: CommandBatch): CommandBatch => decodeCommandBatch(enco
 const decodeOrMalformed = (encoded: Uint8Array): CommandBatch | null => decodeEntry(encoded)[0] ?? null;
 
 describe('command batch codec', () => {
-  it('reads back what it wrote, whatever the batch', () => {
-    fc.assert(
+  it('reads back what it wrote, whatever the batch', async () => {
+    await fc.assert(
       fc.property(arbitraryBatch, (batch) => {
         expect(roundTrip(batch)).toEqual(batch);
       }),
@@ -47,12 +47,12 @@ describe('command batch codec', () => {
     }
   });
 
-  it('rejects random bytes as malformed, unless they are the exact encoding of a batch', () => {
+  it('rejects random bytes as malformed, unless they are the exact encoding of a batch', async () => {
     const noise = fc.tuple(
       fc.constantFrom(HEADER, [BEHAVIOURS.base, 1], [CURRENT_BEHAVIOUR, 2], []),
       fc.uint8Array({ maxLength: 60 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(noise, ([header, tail]) => {
         const encoded = Uint8Array.from([...header, ...tail]);
         const batch = decodeOrMalformed(encoded);
@@ -62,8 +62,8 @@ describe('command batch codec', () => {
     );
   });
 
-  it('never confuses two batches: a changed byte makes another batch or none', () => {
-    fc.assert(
+  it('never confuses two batches: a changed byte makes another batch or none', async () => {
+    await fc.assert(
       fc.property(arbitraryBatch, fc.nat(), fc.integer({ min: 1, max: 255 }), (batch, position, change) => {
         const encoded = encodeCommandBatch(batch);
         const index = position % encoded.length;

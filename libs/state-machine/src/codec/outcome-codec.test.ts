@@ -29,8 +29,8 @@ function nested(depth: number): TransactionOutcome {
 }
 
 describe('outcome encoding', () => {
-  it('reads back what it wrote, whatever the outcome', () => {
-    fc.assert(
+  it('reads back what it wrote, whatever the outcome', async () => {
+    await fc.assert(
       fc.property(arbitraryOutcome, (outcome) => {
         const source = new ByteSource(encoded(outcome));
         expect(decodeOutcome(source)).toEqual(outcome);
@@ -40,8 +40,8 @@ describe('outcome encoding', () => {
     );
   });
 
-  it('rejects a truncated outcome', () => {
-    fc.assert(
+  it('rejects a truncated outcome', async () => {
+    await fc.assert(
       fc.property(arbitraryOutcome, fc.nat(), (outcome, cut) => {
         const bytes = encoded(outcome);
         expect(() => decoded(bytes.subarray(0, cut % bytes.length))).toThrow(MalformedCommandBatch);

@@ -39,7 +39,7 @@ function tried(machine: TestMachine, command: Command): string {
 }
 
 describe('a change of settings', () => {
-  it('is stored under one revision or not at all, and no pause shows a part of it', () => {
+  it('is stored under one revision or not at all, and no pause shows a part of it', async () => {
     const names = ['a', 'b', 'c'];
     const name = fc.constantFrom(...names);
     const step = fc.record({
@@ -47,7 +47,7 @@ describe('a change of settings', () => {
       // How far each expected revision is off.
       errors: fc.dictionary(name, fc.constantFrom(0, 0, 0, 1)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 5 }), (steps) => {
         const machine = new TestMachine({ workPerStep: 0 });
         const model = new Map<string, { value: string; modRevision: number }>();

@@ -50,13 +50,13 @@ describe('the history of settings', () => {
       expect(configHistory.secretRevisions(`${prefix}db`)).toEqual(expected);
   });
 
-  it('follows a naive model through deletions, purges, compactions and checkpoints', () => {
+  it('follows a naive model through deletions, purges, compactions and checkpoints', async () => {
     const step = fc.tuple(
       fc.constantFrom('set', 'set', 'set', 'delete', 'purge', 'keep', 'compact', 'save'),
       fc.constantFrom('a', 'b'),
       fc.integer({ min: 1, max: 4 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), (steps) => {
         const machine = new TestMachine();
         const rows = new RowStore();

@@ -2,10 +2,10 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ConfigSchemas } from './config-schemas.js';
 
-it('finds the schemas whose prefix a key has, shortest first and each candidate after its schema', () => {
+it('finds the schemas whose prefix a key has, shortest first and each candidate after its schema', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 4 });
   const step = fc.record({ prefix: text, isCandidate: fc.boolean(), isDeleted: fc.boolean(), key: text });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const schemas = new ConfigSchemas();
       for (const { isDeleted, key, ...place } of steps) {

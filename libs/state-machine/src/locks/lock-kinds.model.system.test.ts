@@ -165,7 +165,7 @@ describe('holders, deadlocks and history match a naive model, also after a resta
     ['lockAll', fc.oneof(several, plain)],
     ['lock delays', fc.oneof(delayed, plain)],
     ['all kinds on the same names', fc.oneof(plain, readWrite, semaphore, several, delayed)],
-  ])('for %s', (_, kinds) => {
+  ])('for %s', async (_, kinds) => {
     const how = fc.record({
       client: fc.nat(2),
       wait: fc.constantFrom(true, true, true, false),
@@ -182,6 +182,6 @@ describe('holders, deadlocks and history match a naive model, also after a resta
       }
       comparison.checkHistory();
     });
-    fc.assert(property, { numRuns: RUNS });
+    await fc.assert(property, { numRuns: RUNS });
   });
 });

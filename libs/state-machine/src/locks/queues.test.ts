@@ -42,12 +42,12 @@ const contentsOf = (queues: Queues) =>
   }));
 
 describe('queues that are restored', () => {
-  it('equal queues built entry by entry, in whatever order their keys arrive', () => {
+  it('equal queues built entry by entry, in whatever order their keys arrive', async () => {
     const order = fc
       .array(fc.constantFrom(...NAMES), { maxLength: MAX_ENTRIES })
       .map(recordsOf)
       .chain((records) => fc.tuple(fc.constant(records), fc.shuffledSubarray(records, { minLength: records.length })));
-    fc.assert(
+    await fc.assert(
       fc.property(order, ([records, shuffled]) => {
         const followed = new Queues();
         for (const record of records) followed.follow({ type: 'put', record, previous: null });

@@ -55,7 +55,7 @@ const viewOf = (state: StateMachine): string =>
     ),
   ]);
 
-it('timed holds have their lease exactly while they hold all of their locks, also in steps and after a restart', () => {
+it('timed holds have their lease exactly while they hold all of their locks, also in steps and after a restart', async () => {
   const property = fc.property(
     fc.array(fc.array(commands, { minLength: 1, maxLength: 3 }), { minLength: 10 }),
     (entries) => {
@@ -77,12 +77,12 @@ it('timed holds have their lease exactly while they hold all of their locks, als
       }
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 40 });
+  await fc.assert(property, { seed: 1, numRuns: 40 });
 });
 
 it.each([true, false])(
   'timed holds, and nothing of a session, remain in a copy that keeps them: %s',
-  (keepsTimedHolds) => {
+  async (keepsTimedHolds) => {
     const underHold = fc.tuple(names, holds).map(([name, hold]) => enter(name, hold));
     const holdsOf = (state: StateMachine) =>
       HOLDS.map((hold) => [state.timedHold(lease(hold)), state.lease(lease(hold))]);
@@ -110,7 +110,7 @@ it.each([true, false])(
         expect([copy.state.leaseCount, keysOf(copy.state)]).toEqual([0, []]);
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 80 });
+    await fc.assert(property, { seed: 1, numRuns: 80 });
   },
 );
 

@@ -64,9 +64,9 @@ function applyToBoth(node: Node, hot: TestMachine, steps: readonly WorkloadStep[
 }
 
 describe('a state of which old values are in the checkpoint only', () => {
-  it('reads like one that has all of them in memory, also after a restart', () => {
+  it('reads like one that has all of them in memory, also after a restart', async () => {
     let coldCount = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         hotHistoryLimits,
         workloads(STEPS_BEFORE),
@@ -108,8 +108,8 @@ describe('a state of which old values are in the checkpoint only', () => {
     expect(coldCount).toBeGreaterThan(2_000);
   });
 
-  it('gives out the same rows as one that has all of them in memory', () => {
-    fc.assert(
+  it('gives out the same rows as one that has all of them in memory', async () => {
+    await fc.assert(
       fc.property(workloads(STEPS_BEFORE), (steps) => {
         const node = new Node(0);
         const hot = new Node(Infinity);

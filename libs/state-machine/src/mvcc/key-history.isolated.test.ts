@@ -59,8 +59,8 @@ const arbitraryAdvances = fc.array(fc.nat({ max: MAX_ADVANCE }), {
 });
 
 describe('history of a key', () => {
-  it('drops exactly what cannot be seen any more, however far compaction has come since the last time', () => {
-    fc.assert(
+  it('drops exactly what cannot be seen any more, however far compaction has come since the last time', async () => {
+    await fc.assert(
       fc.property(arbitraryHistory, arbitraryAdvances, (versions, advances) => {
         const history = new KeyHistory([...versions]);
         let left: readonly KeyVersion[] = versions;
@@ -91,14 +91,14 @@ describe('history of a key', () => {
     expect(history.length).toBe(5);
   });
 
-  it('drops versions in bounded batches, and never leaves a tombstone as the oldest version', () => {
+  it('drops versions in bounded batches, and never leaves a tombstone as the oldest version', async () => {
     // Two deletions never follow one another.
     const histories = arbitraryHistory.map((versions) =>
       versions.map((version, index) =>
         index % 3 === 2 ? tombstone(version.modRevision) : record(version.modRevision),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(histories, fc.integer({ min: 1, max: 5 }), fc.nat(), (versions, limit, advance) => {
         const history = new KeyHistory([...versions]);
         const compacted = revision(advance % (1 + history.newest.modRevision));

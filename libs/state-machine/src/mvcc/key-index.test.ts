@@ -11,10 +11,10 @@ const numbered = (number: number): string => `key/${String(number).padStart(6, '
 const scattered = (index: number): number => (index * 1_237) % MANY_KEYS;
 
 describe('key index', () => {
-  it('answers like a sorted array, whatever is added and deleted', () => {
+  it('answers like a sorted array, whatever is added and deleted', async () => {
     const keyText = fc.string({ minLength: 1, maxLength: 3, unit: fc.constantFrom('a', 'b', '\0', 'ÿ') });
     const bound = fc.option(keyText, { nil: null });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(keyText, { maxLength: 80, size: 'max' }),
         keyText,

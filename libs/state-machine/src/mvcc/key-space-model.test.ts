@@ -95,7 +95,7 @@ function expectPast(space: KeySpace, model: Model): void {
   expect(space.gaps).toEqual(model.gaps.filter(({ to }) => to > model.compacted));
 }
 
-it('a key space gives each write the next revision, and reads as a copy of every revision would', () => {
+it('a key space gives each write the next revision, and reads as a copy of every revision would', async () => {
   const law = fc.property(fc.array(steps, { minLength: 5, maxLength: 15 }), (plan) => {
     const [space, model] = [KeySpace.empty(), new Model()];
     for (const step of plan) take(space, model, step);
@@ -107,7 +107,7 @@ it('a key space gives each write the next revision, and reads as a copy of every
       model.rows.length,
     ]);
   });
-  fc.assert(law, { numRuns: 40 });
+  await fc.assert(law, { numRuns: 40 });
 });
 
 it('counts writes back over a jump, which is no write', () => {

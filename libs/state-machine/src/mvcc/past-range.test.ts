@@ -15,8 +15,8 @@ const command = fc.oneof(
   { weight: 1, arbitrary: fc.constant(delPrefix('b/')) },
 );
 
-it('reads a range at each older revision as it was when that revision was current', () => {
-  fc.assert(
+it('reads a range at each older revision as it was when that revision was current', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 40 }), fc.nat(), (commands, compacted) => {
       const machine = new TestMachine();
       const asked = (prefix: string, limit: number, at: number | null) =>

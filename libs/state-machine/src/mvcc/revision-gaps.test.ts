@@ -90,7 +90,7 @@ class Twins {
 }
 
 describe('a jump of the revision', () => {
-  it('changes nothing of the past but its numbers, through compactions, evictions and checkpoints', () => {
+  it('changes nothing of the past but its numbers, through compactions, evictions and checkpoints', async () => {
     const property = fc.property(fc.array(steps, { maxLength: 40, size: 'max' }), (story) => {
       const twins = new Twins();
       const { jumping, plain, revisions } = twins;
@@ -104,7 +104,7 @@ describe('a jump of the revision', () => {
       const [own, twin] = [comparable.map(([at]) => at), comparable.map(([, at]) => at)];
       expect(pastOf(jumping.state, own, (at) => revisions.get(at))).toEqual(pastOf(plain.state, twin, (at) => at));
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 
   it('refuses a reader that has seen a skipped revision, which only another copy can have issued', () => {

@@ -12,8 +12,8 @@ const values = fc.oneof(
 );
 
 describe('a stored value', () => {
-  it('has the bytes that it was made of, whatever they are and how many', () => {
-    fc.assert(
+  it('has the bytes that it was made of, whatever they are and how many', async () => {
+    await fc.assert(
       fc.property(values, fc.nat(MARGIN), (bytes, start) => {
         const whole = Uint8Array.of(...new Uint8Array(start).fill(255), ...bytes);
         const stored = packValue(whole, start);

@@ -67,7 +67,7 @@ function expectHeld(store: VersionStore, model: Model): void {
   expect(store.retained.versionCount).toBe(KEYS.flatMap((name) => model.history(name)).length);
 }
 
-it('a store of versions, and a frozen view of it, read as a list of all writes would', () => {
+it('a store of versions, and a frozen view of it, read as a list of all writes would', async () => {
   const step = fc.tuple(fc.constantFrom(...KEYS), fc.boolean(), fc.nat(6));
   const law = fc.property(fc.array(step, { minLength: 6, maxLength: 12 }), (steps) => {
     const [store, model] = [emptyContent(0).versions, new Model()];
@@ -83,7 +83,7 @@ it('a store of versions, and a frozen view of it, read as a list of all writes w
       expectHeld(store, model);
     }
   });
-  fc.assert(law, { numRuns: 20 });
+  await fc.assert(law, { numRuns: 20 });
 });
 
 it('a thawed store thaws its index, which would otherwise keep every chunk that it has copied', () => {

@@ -44,7 +44,7 @@ const lockWorkloads = fc
   );
 
 describe('a preview of the leases', () => {
-  it('vouches only for what the whole state has, wherever the checkpoint is', () => {
+  it('vouches only for what the whole state has, wherever the checkpoint is', async () => {
     const vouched = { leases: 0, tokens: 0, holds: 0 };
     const law = fc.property(fc.oneof(workloads(40), lockWorkloads), fc.nat(), (all, cut) => {
       const steps = all.filter(({ type }) => type !== 'bulk');
@@ -73,7 +73,7 @@ describe('a preview of the leases', () => {
         }
       }
     });
-    fc.assert(law, { seed: 1, numRuns: 400 });
+    await fc.assert(law, { seed: 1, numRuns: 400 });
     expect(Math.min(...Object.values(vouched))).toBeGreaterThan(100);
   });
 

@@ -96,13 +96,13 @@ describe('the canaries of a stage', () => {
   });
 });
 
-it('replaces a canary with an affected instance of its service, or else of another, and takes the newest', () => {
+it('replaces a canary with an affected instance of its service, or else of another, and takes the newest', async () => {
   const instance = fc.record({
     name: fc.constantFrom('api', 'worker'),
     isAffected: fc.boolean(),
     isLabelled: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(instance, { minLength: 4, maxLength: 4 }),
       fc.shuffledSubarray([2, 3, 4, 5], { minLength: 4 }),

@@ -270,9 +270,9 @@ describe('any history of a fleet', () => {
     fc.integer({ min: 1, max: 8 }),
   );
 
-  it('gives the same state after checkpoints and in steps, and hides an unfinished entry', () => {
+  it('gives the same state after checkpoints and in steps, and hides an unfinished entry', async () => {
     const outcomes = new Set<string | undefined>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), (steps) => {
         const plain = new Fleet().join(4);
         const stepped = new Fleet({ workPerStep: 0 }).join(4);

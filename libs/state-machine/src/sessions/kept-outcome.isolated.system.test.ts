@@ -44,7 +44,7 @@ describe('answers that are remembered for exactly-once', () => {
     expectSame(request(machine, 1), first);
   });
 
-  it('equal the original outcome and have the same size, for any number of responses', () => {
+  it('equal the original outcome and have the same size, for any number of responses', async () => {
     const responses = fc.oneof(
       { weight: 20, arbitrary: fc.constant(nothingDeleted) },
       {
@@ -58,7 +58,7 @@ describe('answers that are remembered for exactly-once', () => {
       .array(responses, { maxLength: MAX_RESPONSES, size: 'max' })
       .map((all): Outcome => ({ type: 'transaction', revision: revision(7), succeeded: true, responses: all }));
     let encodedCount = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(outcomes, (outcome) => {
         const kept = keepOutcome(outcome);
         if (kept !== outcome) encodedCount += 1;

@@ -42,7 +42,7 @@ function rowsOf(models: ReadonlyMap<LeaseId, Model>): Record<string, unknown> {
 const recall = (model: Model | undefined, sequence: number): Outcome | 'acknowledged' | null =>
   sequence <= (model?.acknowledged ?? 0) ? 'acknowledged' : (model?.outcomes.get(sequence) ?? null);
 
-it('each session keeps exactly its unacknowledged outcomes, in memory and in rows, across checkpoints', () => {
+it('each session keeps exactly its unacknowledged outcomes, in memory and in rows, across checkpoints', async () => {
   const property = fc.property(steps, (list) => {
     const [sessions, models, rows] = [new Sessions(), new Map<LeaseId, Model>(), new Map<string, unknown>()];
     for (const [index, { type, id, sequence }] of list.entries()) {
@@ -67,5 +67,5 @@ it('each session keeps exactly its unacknowledged outcomes, in memory and in row
     save(sessions, rows);
     expect(Object.fromEntries(rows)).toEqual(rowsOf(models));
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });

@@ -162,7 +162,7 @@ describe('the record of syncs', () => {
     expect(hashes[0]).not.toBe(hashes[1]);
   });
 
-  it('is the same on a node that restores a checkpoint after every entry', () => {
+  it('is the same on a node that restores a checkpoint after every entry', async () => {
     const step = fc.tuple(
       fc.constantFrom('', 'git', 'edit', 'edit', 'purge'),
       fc.constantFrom('a/x', 'a/y', 'b/x'),
@@ -181,6 +181,6 @@ describe('the record of syncs', () => {
       const facts = (state: StateMachine) => [state.syncRecords, state.dataBytes, state.stateHash];
       expect(facts(restarted.state)).toEqual(facts(steady.state));
     });
-    fc.assert(property, { seed: 8, numRuns: 50 });
+    await fc.assert(property, { seed: 8, numRuns: 50 });
   });
 });

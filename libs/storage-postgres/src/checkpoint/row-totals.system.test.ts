@@ -29,8 +29,8 @@ describe('checksum of a row', () => {
 });
 
 describe('totals of rows', () => {
-  it('do not depend on the order, and what is taken away again was never there', () => {
-    fc.assert(
+  it('do not depend on the order, and what is taken away again was never there', async () => {
+    await fc.assert(
       fc.property(checksums, checksums, (kept, gone) => {
         const both = plus(totalsOf(kept), totalsOf(gone));
         expect(both).toEqual(totalsOf([...gone, ...kept].toReversed()));

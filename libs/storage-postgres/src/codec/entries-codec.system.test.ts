@@ -52,8 +52,8 @@ function plain(entries: readonly LogEntry[]): unknown[] {
 }
 
 describe('entries codec', () => {
-  it('gives back exactly the entries that were encoded', () => {
-    fc.assert(
+  it('gives back exactly the entries that were encoded', async () => {
+    await fc.assert(
       fc.property(runs, (entries) => {
         expect(plain(decodeEntries(encodeEntries(entries), rowOf(entries)))).toEqual(plain(entries));
       }),
@@ -61,8 +61,8 @@ describe('entries codec', () => {
     );
   });
 
-  it('never gives back fewer entries when the bytes are cut short', () => {
-    fc.assert(
+  it('never gives back fewer entries when the bytes are cut short', async () => {
+    await fc.assert(
       fc.property(runs, fc.nat(), (entries, cut) => {
         const bytes = encodeEntries(entries);
         const shorter = bytes.subarray(0, cut % bytes.length);
@@ -72,8 +72,8 @@ describe('entries codec', () => {
     );
   });
 
-  it('fails with a clear error, never with another one, on any damaged byte', () => {
-    fc.assert(
+  it('fails with a clear error, never with another one, on any damaged byte', async () => {
+    await fc.assert(
       fc.property(runs, fc.nat(), fc.integer({ min: 1, max: 255 }), (entries, at, flips) => {
         const bytes = encodeEntries(entries);
         const position = at % bytes.length;

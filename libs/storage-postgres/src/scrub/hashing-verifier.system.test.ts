@@ -89,7 +89,7 @@ it('finds damage to any column of a tuple that it has passed before, in every pa
     ['store', 'id', [toggle('last_index')]],
     ['claim', 'epoch', [toggle('mark')]],
   ] as const;
-  const places = fc.sample(fc.nat(), { numRuns: 20, seed: 1 });
+  const places = await fc.sample(fc.nat(), { numRuns: 20, seed: 1 });
   for (const [name, key, changes] of damages)
     for (const change of changes) {
       await scrub(verifier);

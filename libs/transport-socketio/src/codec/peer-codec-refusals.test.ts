@@ -10,8 +10,8 @@ const SEED = 20_251;
 const FOUNDER_STORE = [1, 39, 1, 1, 0x61, 5, 0, 1, 0, 0, 0, 0, 0, 1, 1, 0x61, 1, 0x61, 5];
 
 describe('peer codec, given what no peer of its version sends', () => {
-  it('refuses a frame that is cut at any byte', () => {
-    fc.assert(
+  it('refuses a frame that is cut at any byte', async () => {
+    await fc.assert(
       fc.property(anyMessages, (messages) => {
         const frame = encodeFrame(messages);
         for (let byteLength = 0; byteLength < frame.length; byteLength += 1) {
@@ -27,7 +27,7 @@ describe('peer codec, given what no peer of its version sends', () => {
     expect(() => decodeFrame(Buffer.concat([frame, Buffer.of(0)]))).toThrow(CodecError);
   });
 
-  it('answers random and damaged bytes with a CodecError or a well-formed message, nothing else', () => {
+  it('answers random and damaged bytes with a CodecError or a well-formed message, nothing else', async () => {
     const damaged = fc.tuple(anyMessages, fc.nat(), fc.nat(255)).map(([messages, position, byte]) => {
       const frame = Buffer.from(encodeFrame(messages));
       frame[position % frame.length] = byte;
@@ -35,7 +35,7 @@ describe('peer codec, given what no peer of its version sends', () => {
     });
     const startsWell = fc.uint8Array({ maxLength: 60 }).map((rest) => Buffer.from([frameVersion, 1, ...rest]));
     let refusedCount = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(damaged, startsWell, fc.uint8Array({ maxLength: 60 })), (frame) => {
         try {
           // What passes must be a message in every field: it can be encoded again.

@@ -10,8 +10,8 @@ const SEED = 20_251;
 const RUNS = 300;
 
 describe('peer codec', () => {
-  it.each(Object.entries(raftMessages))('brings back a %s as it was', (_type, arbitrary) => {
-    fc.assert(
+  it.each(Object.entries(raftMessages))('brings back a %s as it was', async (_type, arbitrary) => {
+    await fc.assert(
       fc.property(arbitrary as fc.Arbitrary<RaftMessage>, (message) => {
         expect(decodeFrame(encodeFrame([{ type: 'raft', message }]))).toStrictEqual([{ type: 'raft', message }]);
       }),
@@ -19,8 +19,8 @@ describe('peer codec', () => {
     );
   });
 
-  it.each(Object.entries(peerMessages))('brings back a message of kind %s as it was', (_type, arbitrary) => {
-    fc.assert(
+  it.each(Object.entries(peerMessages))('brings back a message of kind %s as it was', async (_type, arbitrary) => {
+    await fc.assert(
       fc.property(arbitrary as fc.Arbitrary<PeerMessage>, (message) => {
         expect(decodeFrame(encodeFrame([message]))).toStrictEqual([message]);
       }),
@@ -45,8 +45,8 @@ describe('peer codec', () => {
     ]);
   });
 
-  it('brings back any run of messages in its order', () => {
-    fc.assert(
+  it('brings back any run of messages in its order', async () => {
+    await fc.assert(
       fc.property(anyMessages, (messages) => {
         expect(decodeFrame(encodeFrame(messages))).toStrictEqual(messages);
       }),

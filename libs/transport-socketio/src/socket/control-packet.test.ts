@@ -25,9 +25,9 @@ function decoded(text: string): SocketIoPacket | null {
 }
 
 describe('a control packet of a peer or client', () => {
-  it('gives a CodecError or a packet that survives a round trip, whatever its text', () => {
+  it('gives a CodecError or a packet that survives a round trip, whatever its text', async () => {
     const types = new Set<number | undefined>();
-    fc.assert(
+    await fc.assert(
       fc.property(anyText, (text) => {
         const packet = decoded(text);
         types.add(packet?.type);

@@ -56,7 +56,7 @@ describe('the feed of layers', () => {
   it.each([PATH, `${PATH}/`, 'net', ''])(
     'at "%s" gives only states that existed and misses no write, however writes, reads and watches interleave',
     async (path) => {
-      const property = fc.asyncProperty(fc.array(steps, { minLength: 10, maxLength: 30 }), async (given) => {
+      const property = fc.property(fc.array(steps, { minLength: 10, maxLength: 30 }), async (given) => {
         const { store, feed } = feedOf(path);
         const states: FeedState[] = [];
         const follow = async () => {

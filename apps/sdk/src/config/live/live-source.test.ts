@@ -88,7 +88,7 @@ describe.each([[['app']], [['base', 'app']]])('the source of %j', (namespaces) =
   it('takes a state for current exactly if it has every write, or is as late as the comparison', async () => {
     const counted = KEYS.filter((key) => !key.endsWith('-old') && namespaces.some((each) => key.startsWith(each)));
     const writes = fc.array(fc.tuple(fc.constantFrom(...KEYS), fc.boolean()), { maxLength: 8 });
-    const property = fc.asyncProperty(writes, writes, async (before, after) => {
+    const property = fc.property(writes, writes, async (before, after) => {
       const { store, source, present } = sourceOf(namespaces);
       const versions = new Map<string, number | undefined>();
       const content = () => JSON.stringify(counted.map((key) => versions.get(key)));

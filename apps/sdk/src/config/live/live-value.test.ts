@@ -92,7 +92,7 @@ describe('stored settings', () => {
       waitMs: fc.constantFrom(0, 1_000, 40_000),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 5 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 5 }), async (steps) => {
         const world = new LiveWorld();
         for (const [index, { text, broken, isWrite, waitMs }] of steps.entries()) {
           for (const each of broken) world.broken.add(each);

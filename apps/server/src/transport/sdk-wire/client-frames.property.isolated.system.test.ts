@@ -35,9 +35,9 @@ function verdictOn(bytes: Buffer): string {
 }
 
 describe('a client frame', () => {
-  it('with any bytes overwritten gives requests or a typed error', () => {
+  it('with any bytes overwritten gives requests or a typed error', async () => {
     const verdicts = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(anyRequest, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }), (request, edits) => {
         const bytes = frameOf(request);
         for (const [position, byte] of edits) bytes[position % bytes.length] = byte;
@@ -48,8 +48,8 @@ describe('a client frame', () => {
     expect(verdicts).toEqual(new Set(['accepted', 'bad encoding', 'bad frame', 'bad request']));
   });
 
-  it('with any value in any field costs at most that request', () => {
-    fc.assert(
+  it('with any value in any field costs at most that request', async () => {
+    await fc.assert(
       fc.property(anyRequest, fc.nat(), fc.jsonValue(), (request, position, value) => {
         const fields = Object.keys(request);
         const changed = { ...request, [fields[position % fields.length] ?? '']: value };

@@ -19,8 +19,8 @@ describe('reading a client’s frame', () => {
     expect(decodeFrame(packr.pack(frame))).toEqual(frame);
   });
 
-  it('gives back any JSON', () => {
-    fc.assert(
+  it('gives back any JSON', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         // Minus zero is zero on the wire, as in JSON.
         const plain: unknown = JSON.parse(JSON.stringify(value));
@@ -63,8 +63,8 @@ describe('reading a client’s frame', () => {
     expect(() => decodeFrame(Buffer.from(bytes))).toThrow(MalformedFrame);
   });
 
-  it('meets noise with a value or MalformedFrame, never with anything else', () => {
-    fc.assert(
+  it('meets noise with a value or MalformedFrame, never with anything else', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (noise) => {
         try {
           decodeFrame(Buffer.from(noise));

@@ -33,7 +33,7 @@ it.each([
   'c:\n  - 1\n  # d\n  - - 2\n    -\n    - 4\n    - 5\n\n  - k: v\n  - 4\n  - 5\n---\n- 1\n- 2\n- 3\n- 4\n',
   '%TAG !e! tag:yaml.org,2002:\n---\n{a: !e!str 1, b: [!e!int 1,2,3,[5,6,7,8],? x], c: 3,\n d: 4, e: 5}\n',
   Array.from({ length: 5 }, (_, n) => `k${n}: ${'v'.repeat(600)}\n`).join(''),
-])('accepts and reads the same in chunks of any size, after any edit of sample %#', (sample) => {
+])('accepts and reads the same in chunks of any size, after any edit of sample %#', async (sample) => {
   const outcome = (text: string, tokensPerChunk: number) => {
     try {
       return JSON.stringify(yamlDocuments(sourceOf(text), tokensPerChunk).map(({ contents }) => yamlValue(contents)));
@@ -43,7 +43,7 @@ it.each([
   };
   expect(outcome(sample, 1)).toMatch(/^\[/);
   const inserted = fc.string({ unit: fc.constantFrom(...',[]{}:-?#" \n'.split('')), maxLength: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(sample.length), fc.nat(2), inserted, fc.integer({ min: 1, max: 9 }), (at, cut, text, size) => {
       const edited = sample.slice(0, at) + text + sample.slice(at + cut);
       expect(outcome(edited, size)).toBe(outcome(edited, Infinity));

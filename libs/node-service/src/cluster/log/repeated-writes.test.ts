@@ -49,7 +49,7 @@ describe('a write that a session sends again', () => {
     appliesAll: fc.boolean(),
   });
 
-  it('has its value in the log once, and the outcome that a whole copy would have', () => {
+  it('has its value in the log once, and the outcome that a whole copy would have', async () => {
     const property = fc.property(fc.array(sending, { minLength: 2, maxLength: 12 }), (sendings) => {
       const [short, whole] = [started(), started()];
       const unapplied: { readonly logged: Uint8Array; readonly sent: Uint8Array }[] = [];
@@ -70,7 +70,7 @@ describe('a write that a session sends again', () => {
       expect([valueCount, short.state.keyCount]).toEqual([requests.size, requests.size]);
       expect(short.state.stateHash).toBe(whole.state.stateHash);
     });
-    fc.assert(property, { seed: 106, numRuns: 200 });
+    await fc.assert(property, { seed: 106, numRuns: 200 });
   });
 
   it('can be sent once more if the session does not remember its first copy', () => {

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { DueQueue } from './due-queue.js';
 
 describe('the queue of what falls due', () => {
-  it('gives everything that is due, the earliest first, and keeps the rest', () => {
-    fc.assert(
+  it('gives everything that is due, the earliest first, and keeps the rest', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 100 })), fc.integer({ min: 0, max: 100 }), (dueTimes, nowMs) => {
         const queue = new DueQueue<number>();
         for (const dueMs of dueTimes) queue.add(dueMs, dueMs);

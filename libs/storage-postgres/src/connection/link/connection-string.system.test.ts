@@ -39,8 +39,8 @@ describe('a Postgres address', () => {
     expect(read).not.toThrow('secret');
   });
 
-  it('keeps any password exactly, and never shows it', () => {
-    fc.assert(
+  it('keeps any password exactly, and never shows it', async () => {
+    await fc.assert(
       fc.property(fc.string({ minLength: 1 }), (password) => {
         const quoted = password.replaceAll(/['\\]/g, '\\$&');
         for (const text of [

@@ -42,8 +42,8 @@ describe('what a node ignores in an address', () => {
     expect(ignored(url, variables)).toEqual(patterns.map((pattern) => expect.stringMatching(pattern)));
   });
 
-  it('is said without any value', () => {
-    fc.assert(
+  it('is said without any value', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...KEYWORDS.filter((pair) => !pair.startsWith('port'))),
         fc.string(),

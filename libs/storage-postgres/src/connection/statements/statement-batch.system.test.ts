@@ -40,7 +40,7 @@ describe.each(['directly', 'through a pooler'])('statements that are sent togeth
     expect(await send(client, VALUES)).toEqual((await client.query(VALUES)).rows);
     expect(await inTurn(STEPS.slice(5, 7))).toEqual([[], []]);
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.constantFrom(...STEPS), { maxLength: 6 }), async (steps) => {
+      fc.property(fc.array(fc.constantFrom(...STEPS), { maxLength: 6 }), async (steps) => {
         expect(await together(steps.map((step) => step(client))).catch(String)).toEqual(
           await inTurn(steps).catch(String),
         );

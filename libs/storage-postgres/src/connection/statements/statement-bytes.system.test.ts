@@ -25,9 +25,9 @@ const arbitraryValue: fc.Arbitrary<StatementValue> = fc.oneof(
 );
 
 describe('a statement on its way to the server', () => {
-  it('is, byte for byte, what node-postgres would have sent', () => {
+  it('is, byte for byte, what node-postgres would have sent', async () => {
     const statement = new StatementBytes();
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'grapheme-ascii' }),
         fc.array(arbitraryValue, { maxLength: 20 }),
