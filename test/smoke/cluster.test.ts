@@ -1,4 +1,4 @@
-// The built server and CLI. On Node 20, no other test of the gate runs a cluster of them.
+// The built server and CLI. No other quick test runs a cluster of them.
 import { connect } from '@latchkey/sdk';
 import { expect, it } from 'vitest';
 import { runProcess } from '../support/cli.js';

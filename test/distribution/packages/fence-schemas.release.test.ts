@@ -1,6 +1,4 @@
 // @module-tag postgres
-// @module-tag node20
-// @module-tag node24
 // Applies each schema of the guide with the library's own tool.
 import { describe, expect, it } from 'vitest';
 import { FENCE_TABLE_SQL, fenceSql } from '@latchkey/sdk';
@@ -9,7 +7,7 @@ import { readSource } from '../../repo/rules/source-files.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { PRISMA_OFFLINE, prismaWasmConfig } from './prisma-offline.js';
-import { AGES, LIBRARY_VERSIONS, nodeFor, prismaSchema, type Age } from './query-library-versions.js';
+import { AGES, LIBRARY_VERSIONS, prismaSchema, type Age } from './query-library-versions.js';
 
 const PAGE = 'docs/guide/fencing-schema.md';
 const SCHEMAS = Object.fromEntries(
@@ -59,7 +57,7 @@ async function apply(
   await project.write({
     'main.js': `import * as schema from './schema.js';\nconst url = process.env.DATABASE_URL;\n${PROGRAMS[library]}\nprocess.exit();`,
   });
-  return project.run(nodeFor(age), ['main.js'], variables);
+  return project.run('node', ['main.js'], variables);
 }
 
 describe.each(AGES)('with the %s versions', { timeout: INSTALL_TIMEOUT_MS }, (age) => {

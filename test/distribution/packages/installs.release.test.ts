@@ -22,34 +22,30 @@ const SDK_CLIENT = `
   await client.close();
 `;
 
-describe.each(NPMS)(
-  'npm $version',
-  { tags: ['git', 'node20', 'node24', 'posix'], timeout: 2 * INSTALL_TIMEOUT_MS },
-  (pinned) => {
-    const npm = useNpm(pinned);
+describe.each(NPMS)('npm %s', { tags: ['git', 'posix'], timeout: 2 * INSTALL_TIMEOUT_MS }, (version) => {
+  const npm = useNpm(version);
 
-    it('installs a fresh checkout that grants a lock, and packs tarballs that install and work', async () => {
-      await using checkout = await repositoryOfWorkingTree();
-      expect((await npm(checkout, ['run', 'pack', '--prefer-offline'])).stderr).toContain('Installing');
-      await expectLockInCheckout(checkout);
+  it('installs a fresh checkout that grants a lock, and packs tarballs that install and work', async () => {
+    await using checkout = await repositoryOfWorkingTree();
+    expect((await npm(checkout, ['run', 'pack', '--prefer-offline'])).stderr).toContain('Installing');
+    await expectLockInCheckout(checkout);
 
-      await using project = await emptyProject();
-      const folder = join(checkout.path, 'dist/packages');
-      const tarballs = readdirSync(folder).filter((file) => file.endsWith('.tgz'));
-      await npm(project, [...INSTALL, ...tarballs.map((file) => join(folder, file))]);
-      await expectInstalled(project, SDK_CLIENT.replaceAll('latchkey/sdk', '@latchkey/sdk'));
-    });
+    await using project = await emptyProject();
+    const folder = join(checkout.path, 'dist/packages');
+    const tarballs = readdirSync(folder).filter((file) => file.endsWith('.tgz'));
+    await npm(project, [...INSTALL, ...tarballs.map((file) => join(folder, file))]);
+    await expectInstalled(project, SDK_CLIENT.replaceAll('latchkey/sdk', '@latchkey/sdk'));
+  });
 
-    it("builds the package from a git URL with the manual's command, and it works as the tarball does", async () => {
-      const [, flags] = /^npm install (.*)git\+file:/m.exec(readSource('docs/start/install.md')) ?? [];
-      expect(flags).toBeDefined();
-      await using repository = await repositoryOfWorkingTree();
-      await using project = await emptyProject();
-      await npm(project, [...INSTALL, ...(flags?.match(/\S+/g) ?? []), `git+${pathToFileURL(repository.path).href}`]);
-      await expectInstalled(project, SDK_CLIENT);
-    });
-  },
-);
+  it("builds the package from a git URL with the manual's command, and it works as the tarball does", async () => {
+    const [, flags] = /^npm install (.*)git\+file:/m.exec(readSource('docs/start/install.md')) ?? [];
+    expect(flags).toBeDefined();
+    await using repository = await repositoryOfWorkingTree();
+    await using project = await emptyProject();
+    await npm(project, [...INSTALL, ...(flags?.match(/\S+/g) ?? []), `git+${pathToFileURL(repository.path).href}`]);
+    await expectInstalled(project, SDK_CLIENT);
+  });
+});
 
 async function expectLockInCheckout(checkout: PackageProject): Promise<void> {
   const [port, peerPort] = await freePorts(2);

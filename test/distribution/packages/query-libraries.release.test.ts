@@ -1,6 +1,4 @@
 // @module-tag postgres
-// @module-tag node20
-// @module-tag node24
 // Runs the examples of the guide with the real libraries, and the packed SDK.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SOURCES, WRITES_TABLE_SQL } from '../../e2e/fencing/fence-law.mjs';
@@ -9,7 +7,7 @@ import { readSource } from '../../repo/rules/source-files.js';
 import { INSTALL_TIMEOUT_MS, PackageProject } from '../../support/package-project.js';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 import { PRISMA_OFFLINE } from './prisma-offline.js';
-import { AGES, LIBRARY_VERSIONS, nodeFor, prismaSchema, type Age } from './query-library-versions.js';
+import { AGES, LIBRARY_VERSIONS, prismaSchema, type Age } from './query-library-versions.js';
 
 const PAGE = 'docs/guide/fencing-libraries.md';
 const LIBRARIES = ['pg', 'TypeORM', 'Prisma', 'Drizzle', 'Kysely', 'Knex', 'Sequelize', 'postgres.js'];
@@ -50,7 +48,7 @@ async function run(age: Age, url: string, program: string): Promise<string[]> {
   const project = projects.get(age);
   if (project === undefined) throw new Error(`the ${age} versions are not installed`);
   await project.write({ 'main.mjs': `${program}\nprocess.stdout.write('', () => process.exit(0));` });
-  return (await project.run(nodeFor(age), ['main.mjs'], { DATABASE_URL: url })).stdout.trim().split('\n');
+  return (await project.run('node', ['main.mjs'], { DATABASE_URL: url })).stdout.trim().split('\n');
 }
 
 /** Code that calls `setState` with each resource, token and state, and prints each outcome. */

@@ -43,9 +43,6 @@ export const LIBRARY_VERSIONS: Readonly<Record<'older' | 'newest', Dependencies>
 export type Age = keyof typeof LIBRARY_VERSIONS;
 export const AGES: readonly Age[] = ['older', 'newest'];
 
-/** The newest Kysely needs Node 22. */
-export const nodeFor = (age: Age): string => (age === 'older' ? 'node20' : 'node24');
-
 export const prismaSchema = (age: Age, models: string): string => `generator client {
   provider = "prisma-client-js"
   output = "./generated"

@@ -18,15 +18,15 @@ const filesIn = (folder: string) =>
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name));
 
-function start(node: string, args: readonly string[], env: Variables) {
-  const program = new Program(node, args, { env: { PATH: process.env['PATH'], ...env } });
+function start(args: readonly string[], env: Variables) {
+  const program = new Program(process.execPath, args, { env: { PATH: process.env['PATH'], ...env } });
   onTestFinished(async () => void (await program.stop('SIGKILL')));
   return program;
 }
 
-async function startServer(node: string, env: Variables) {
+async function startServer(env: Variables) {
   const [port] = await freePorts(1);
-  const server = start(node, [builtFile('server/bundle/main.js')], { LATCHKEY_CLIENT_PORT: String(port), ...env });
+  const server = start([builtFile('server/bundle/main.js')], { LATCHKEY_CLIENT_PORT: String(port), ...env });
   const url = `http://127.0.0.1:${port}`;
   await expect.poll(async () => (await fetch(`${url}/readyz`)).status).toBe(200);
   return { server, url };
@@ -40,55 +40,50 @@ function loaded(coverage: string) {
   return { urls, bytes: files.reduce((sum, file) => sum + statSync(file).size, 0) };
 }
 
-for (const [name, node, tags] of [
-  ['Node 20', 'node20', ['node20']],
-  ['Node 24', 'node24', ['node24']],
-] as const) {
-  it(`loads only what a start needs, on ${name}`, { tags: [...tags] }, async () => {
-    await buildSdkPackage();
-    const folder = scratchDirectory();
-    const covered = (program: string) => ({ NODE_V8_COVERAGE: join(folder, program), HOME: folder });
-    const { server, url } = await startServer(node, {
-      ...covered('node'),
-      LATCHKEY_DATABASE_URL: await createDatabase(),
-    });
-    const script = `require(process.argv[1]).connect({ endpoints: ['${url}'] })
-      .then((latchkey) => latchkey.lock('a').run(() => {}).then(() => latchkey.close()))`;
-    const clients = [
-      start(node, [builtFile(BUILT_CLI), 'kv', 'put', 'a', 'b'], { ...covered('cli'), LATCHKEY_ENDPOINTS: url }),
-      start(node, [builtFile(BUILT_CLI), 'status'], { ...covered('http'), LATCHKEY_ENDPOINTS: url }),
-      start(node, ['--eval', script, builtFile('sdk-package/dist/index.js')], covered('sdk')),
-    ];
-    for (const client of clients) expect(await client.ended).toMatchObject({ code: 0, stderr: '' });
-    expect(await server.stop()).toBe(0);
-    for (const [program, maxBytes] of Object.entries({
-      node: 6.9 * MB,
-      cli: 1.6 * MB,
-      http: 1.6 * MB,
-      sdk: 1.2 * MB,
-    })) {
-      const { urls, bytes } = loaded(join(folder, program));
-      expect(urls).toContain('node:http');
-      expect
-        .soft(
-          urls.filter((each) => each.includes('undici')),
-          program,
-        )
-        .toEqual([]);
-      expect.soft(bytes, `${program}: load new code on first use, or raise this bound`).toBeLessThan(maxBytes);
-    }
+it('loads only what a start needs', async () => {
+  await buildSdkPackage();
+  const folder = scratchDirectory();
+  const covered = (program: string) => ({ NODE_V8_COVERAGE: join(folder, program), HOME: folder });
+  const { server, url } = await startServer({
+    ...covered('node'),
+    LATCHKEY_DATABASE_URL: await createDatabase(),
   });
-}
+  const script = `require(process.argv[1]).connect({ endpoints: ['${url}'] })
+      .then((latchkey) => latchkey.lock('a').run(() => {}).then(() => latchkey.close()))`;
+  const clients = [
+    start([builtFile(BUILT_CLI), 'kv', 'put', 'a', 'b'], { ...covered('cli'), LATCHKEY_ENDPOINTS: url }),
+    start([builtFile(BUILT_CLI), 'status'], { ...covered('http'), LATCHKEY_ENDPOINTS: url }),
+    start(['--eval', script, builtFile('sdk-package/dist/index.js')], covered('sdk')),
+  ];
+  for (const client of clients) expect(await client.ended).toMatchObject({ code: 0, stderr: '' });
+  expect(await server.stop()).toBe(0);
+  for (const [program, maxBytes] of Object.entries({
+    node: 6.9 * MB,
+    cli: 1.6 * MB,
+    http: 1.6 * MB,
+    sdk: 1.2 * MB,
+  })) {
+    const { urls, bytes } = loaded(join(folder, program));
+    expect(urls).toContain('node:http');
+    expect
+      .soft(
+        urls.filter((each) => each.includes('undici')),
+        program,
+      )
+      .toEqual([]);
+    expect.soft(bytes, `${program}: load new code on first use, or raise this bound`).toBeLessThan(maxBytes);
+  }
+});
 
-describe('the compile cache', { tags: ['node24'] }, () => {
+describe('the compile cache', () => {
   const DEBUG = { NODE_DEBUG_NATIVE: 'COMPILE_CACHE' };
-  const version = (env: Variables) => start('node24', [builtFile(BUILT_CLI), '--version'], env).ended;
+  const version = (env: Variables) => start([builtFile(BUILT_CLI), '--version'], env).ended;
   const WORKS = { code: 0, stdout: expect.stringMatching(/^\d+\.\d+/), stderr: '' };
 
   it('serves the next start of a node that was killed', async () => {
     const env = { HOME: scratchDirectory(), LATCHKEY_STORAGE: 'memory' };
-    await (await startServer('node24', env)).server.stop('SIGKILL');
-    const { server } = await startServer('node24', { ...env, ...DEBUG });
+    await (await startServer(env)).server.stop('SIGKILL');
+    const { server } = await startServer({ ...env, ...DEBUG });
     expect(server.stderr).toMatch(/cache for \S+ \S+node-process\S+ was accepted/);
     expect(server.stderr).not.toContain('was rejected');
   });
@@ -118,7 +113,7 @@ describe('the compile cache', { tags: ['node24'] }, () => {
     const entries = ['sdk-package/dist/index.mjs', 'server/bundle/package/server.js'].map(builtFile);
     const script = `Promise.all(process.argv.slice(1).map((entry) => import(entry)))
       .then(() => console.log(String(require('node:module').getCompileCacheDir())))`;
-    const { stdout } = await start('node24', ['--eval', script, ...entries], { HOME: scratchDirectory() }).ended;
+    const { stdout } = await start(['--eval', script, ...entries], { HOME: scratchDirectory() }).ended;
     expect(stdout).toBe('undefined\n');
   });
 });

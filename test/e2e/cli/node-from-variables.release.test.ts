@@ -13,7 +13,7 @@ const ANY_PORTS = { LATCHKEY_CLIENT_PORT: '0', LATCHKEY_PEER_PORT: '0' };
 /** Runs a shell script in which `$0` is the CLI, with one empty folder for everything that a program might write. */
 async function startNode(script: string, variables: Variables = {}) {
   const cwd = scratchDirectory();
-  // From Node 22 on it keeps compiled code, which is not data.
+  // It keeps compiled code, which is not data.
   const env = {
     ...process.env,
     ...ANY_PORTS,
@@ -65,15 +65,15 @@ describe('latchkey node without --config', { tags: ['bash'] }, () => {
     expect(await next.node.stop()).toBe(0);
   });
 
-  it('takes the runtime settings where Node can replace its program', { tags: ['node24'] }, async () => {
-    const { node } = await startNode('exec node24 "$0" node', { LATCHKEY_STORAGE: 'memory', LATCHKEY_TOKEN: 'a' });
+  it('takes the runtime settings', async () => {
+    const { node } = await startNode('exec node "$0" node', { LATCHKEY_STORAGE: 'memory', LATCHKEY_TOKEN: 'a' });
     expect(readFileSync(`/proc/${node.child.pid}/environ`, 'utf8')).toContain('--max-semi-space-size=8');
     expect(await node.stop()).toBe(0);
     expect(node.stderr).toMatch(/^latchkey: warning: LATCHKEY_TOKEN has no effect.*\n$/);
   });
 
-  it('reads a secret from a pipe', { tags: ['node24'] }, async () => {
-    const script = `LATCHKEY_BOOTSTRAP_TOKEN_FILE=/dev/fd/3 exec node24 "$0" node 3< <(echo ${'a'.repeat(32)})`;
+  it('reads a secret from a pipe', async () => {
+    const script = `LATCHKEY_BOOTSTRAP_TOKEN_FILE=/dev/fd/3 exec node "$0" node 3< <(echo ${'a'.repeat(32)})`;
     const { url } = await startNode(script, { LATCHKEY_STORAGE: 'memory' });
     await expect.poll(async () => (await fetch(`${url}/v1/kv/a`)).status).toBe(401);
   });

@@ -26,9 +26,9 @@ const PRELUDE = `
 const FLAGS = ['--no-memory-reducer', '--single-threaded', '--max-old-space-size=4096', '--input-type=module'];
 
 /** Runs a script in a new process, and returns its output. V8 reports an unknown flag on stderr. */
-async function outputOf(node: string, script: string, flags: readonly string[] = []): Promise<string> {
+async function outputOf(script: string, flags: readonly string[] = []): Promise<string> {
   const source = `${PRELUDE} ${script}; clearInterval(keepAlive);`;
-  const { stdout, stderr } = await promisify(execFile)(node, [...FLAGS, ...flags, '--eval', source], {
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, [...FLAGS, ...flags, '--eval', source], {
     env: { PATH: process.env['PATH'] },
     timeout: 60_000,
   });
@@ -36,18 +36,12 @@ async function outputOf(node: string, script: string, flags: readonly string[] =
   return stdout.trim();
 }
 
-const NODES = [
-  { name: 'Node 20', node: 'node20', tags: ['node20'] },
-  { name: 'Node 24', node: 'node24', tags: ['node24'] },
-];
-
-for (const { name, node, tags } of NODES) {
-  describe(`V8 tuning of the heap, on ${name}`, { tags: [...tags, 'linux'], concurrent: true }, () => {
-    it.each([
-      { left: 'a small, sparse heap', mib: 300, isKept: 'index % 30 === 0' },
-      { left: 'a large heap', mib: 560, isKept: 'index < 270 * 64' },
-    ])('returns memory to the system after a deletion of 290 MiB that leaves $left', async ({ mib, isKept }) => {
-      const script = `
+describe('V8 tuning of the heap', { tags: ['linux'], concurrent: true }, () => {
+  it.each([
+    { left: 'a small, sparse heap', mib: 300, isKept: 'index % 30 === 0' },
+    { left: 'a large heap', mib: 560, isKept: 'index < 270 * 64' },
+  ])('returns memory to the system after a deletion of 290 MiB that leaves $left', async ({ mib, isKept }) => {
+    const script = `
         globalThis.data = blocks(${mib});
         gc();
         const before = process.memoryUsage.rss();
@@ -56,25 +50,25 @@ for (const { name, node, tags } of NODES) {
         const returnedMib = () => toMib(before - process.memoryUsage.rss());
         for (let count = 0; count < 100 && returnedMib() <= 250; count += 1) await sleep(100);
         console.log(returnedMib())`;
-      expect(Number(await outputOf(node, script, ['--expose-gc']))).toBeGreaterThan(250);
-    });
+    expect(Number(await outputOf(script, ['--expose-gc']))).toBeGreaterThan(250);
+  });
 
-    it.each([
-      { by: 'half', flags: [], factor: 1.5 },
-      { by: 'what the user chooses', flags: ['--heap-growing-percent=100'], factor: 2 },
-    ])('lets a small heap grow by $by', async ({ flags, factor }) => {
-      const tracing = ['--expose-gc', '--trace-gc', '--trace-gc-verbose', '--max-semi-space-size=1'];
-      const trace = await outputOf(node, 'await start(); globalThis.data = blocks(100); gc()', [...tracing, ...flags]);
-      const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(trace) ?? [];
-      expect(Number(limit) / Number(size)).toBeCloseTo(factor, 1);
-    });
+  it.each([
+    { by: 'half', flags: [], factor: 1.5 },
+    { by: 'what the user chooses', flags: ['--heap-growing-percent=100'], factor: 2 },
+  ])('lets a small heap grow by $by', async ({ flags, factor }) => {
+    const tracing = ['--expose-gc', '--trace-gc', '--trace-gc-verbose', '--max-semi-space-size=1'];
+    const trace = await outputOf('await start(); globalThis.data = blocks(100); gc()', [...tracing, ...flags]);
+    const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(trace) ?? [];
+    expect(Number(limit) / Number(size)).toBeCloseTo(factor, 1);
+  });
 
-    it.each([
-      { heap: 'with room', flags: [], factors: [5, 1.5, 5, 1.5] },
-      { heap: 'near its limit', flags: ['--max-old-space-size=512'], factors: [1.5, 1.5, 1.5, 1.5] },
-      { heap: 'that the user has tuned', flags: ['--heap-growing-percent=100'], factors: [2, 2, 2, 2] },
-    ])('grows a heap $heap by $factors: until ready, then, in a failing takeover, then', async ({ flags, factors }) => {
-      const script = `
+  it.each([
+    { heap: 'with room', flags: [], factors: [5, 1.5, 5, 1.5] },
+    { heap: 'near its limit', flags: ['--max-old-space-size=512'], factors: [1.5, 1.5, 1.5, 1.5] },
+    { heap: 'that the user has tuned', flags: ['--heap-growing-percent=100'], factors: [2, 2, 2, 2] },
+  ])('grows a heap $heap by $factors: until ready, then, in a failing takeover, then', async ({ flags, factors }) => {
+    const script = `
         process.constrainedMemory = () => 0;
         const measure = async () => { await sleep(250); gc(); gc(); };
         node.isReady = false;
@@ -88,34 +82,34 @@ for (const { name, node, tags } of NODES) {
         await measure();
         fail();
         await measure()`;
-      const tracing = ['--expose-gc', '--trace-gc', '--trace-gc-verbose', '--max-semi-space-size=1'];
-      const trace = await outputOf(node, script, [...tracing, ...flags]);
-      // Node 20 prints the limit before its collection and Node 24 after it, so read it between two.
-      const found = trace
-        .split(/Mark-Compact.* testing/)
-        .filter((_, index) => index % 2 === 1)
-        .map((part) => {
-          const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(part) ?? [];
-          return Number(limit) / Number(size);
-        });
-      expect(found).toEqual(factors.map((factor) => expect.closeTo(factor, 1)));
-    });
+    const tracing = ['--expose-gc', '--trace-gc', '--trace-gc-verbose', '--max-semi-space-size=1'];
+    const trace = await outputOf(script, [...tracing, ...flags]);
+    // V8 prints the limit after its collection, so read it between two.
+    const found = trace
+      .split(/Mark-Compact.* testing/)
+      .filter((_, index) => index % 2 === 1)
+      .map((part) => {
+        const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(part) ?? [];
+        return Number(limit) / Number(size);
+      });
+    expect(found).toEqual(factors.map((factor) => expect.closeTo(factor, 1)));
+  });
 
-    it('lets a large heap grow by a quarter', async () => {
-      const script = `
+  it('lets a large heap grow by a quarter', async () => {
+    const script = `
         await start();
         globalThis.data = blocks(270);
         await sleep(1000);
         gc();
         gc()`;
-      const flags = ['--expose-gc', '--trace-gc', '--trace-gc-verbose'];
-      const trace = await outputOf(node, script, [...flags, '--max-semi-space-size=1']);
-      const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(trace) ?? [];
-      expect(Number(limit) / Number(size)).toBeCloseTo(1.25, 1);
-    });
+    const flags = ['--expose-gc', '--trace-gc', '--trace-gc-verbose'];
+    const trace = await outputOf(script, [...flags, '--max-semi-space-size=1']);
+    const [, size, limit] = /.*HeapController\] Limit: old size: (\d+) KB, new limit: (\d+)/s.exec(trace) ?? [];
+    expect(Number(limit) / Number(size)).toBeCloseTo(1.25, 1);
+  });
 
-    it('collects for size only during a rest, and always incrementally', async () => {
-      const script = `
+  it('collects for size only during a rest, and always incrementally', async () => {
+    const script = `
         const collect = () => new Promise((resolve) => {
           globalThis.registry = new FinalizationRegistry(resolve);
           registry.register({}, null);
@@ -125,17 +119,17 @@ for (const { name, node, tags } of NODES) {
         await collect();
         await shrink();
         await collect()`;
-      const collections = (await outputOf(node, script, ['--trace-gc'])).match(/Mark-Compact.*/g) ?? [];
-      const kinds = collections.map((line) => (line.includes('(reduce)') ? 'size' : 'speed'));
-      expect(kinds.join(' ')).toMatch(/^speed speed( size)+ speed$/);
-      for (const line of collections) expect(line).toContain('since start of marking');
-    });
+    const collections = (await outputOf(script, ['--trace-gc'])).match(/Mark-Compact.*/g) ?? [];
+    const kinds = collections.map((line) => (line.includes('(reduce)') ? 'size' : 'speed'));
+    expect(kinds.join(' ')).toMatch(/^speed speed( size)+ speed$/);
+    for (const line of collections) expect(line).toContain('since start of marking');
+  });
 
-    it.each([
-      { node: 'once it is quiet', mib: 0, expected: /^quiet( \(reduce\))+$/ },
-      { node: 'unless it has much data', mib: 80, expected: /^quiet$/ },
-    ])("collects the garbage of a node's start $node", async ({ mib, expected }) => {
-      const script = `
+  it.each([
+    { node: 'once it is quiet', mib: 0, expected: /^quiet( \(reduce\))+$/ },
+    { node: 'unless it has much data', mib: 80, expected: /^quiet$/ },
+  ])("collects the garbage of a node's start $node", async ({ mib, expected }) => {
+    const script = `
         await start();
         globalThis.log = Buffer.alloc(${mib} * 2 ** 20);
         const flags = v8.cachedDataVersionTag();
@@ -145,31 +139,27 @@ for (const { name, node, tags } of NODES) {
         while (isBusy) await nextTurn();
         if (v8.cachedDataVersionTag() === flags) console.log('quiet');
         await shrunk`;
-      const trace = await outputOf(node, script, ['--trace-gc']);
-      expect(trace.match(/quiet|\(reduce\)/g)?.join(' ')).toMatch(expected);
-    });
+    const trace = await outputOf(script, ['--trace-gc']);
+    expect(trace.match(/quiet|\(reduce\)/g)?.join(' ')).toMatch(expected);
   });
+});
 
-  describe(`V8 tuning of the compiler, on ${name}`, { tags, concurrent: true }, () => {
-    it('keeps the optimized code of nextTick through a rest', async () => {
-      const script = `
+describe('V8 tuning of the compiler', () => {
+  it('keeps the optimized code of nextTick through a rest', async () => {
+    const script = `
         await start();
         for (let count = 0; count < 20_000; count += 1) await new Promise(process.nextTick);
         await shrink()`;
-      const trace = await outputOf(node, script, ['--trace-opt', '--trace-deopt']);
-      expect(trace).toMatch(/completed compiling.*JSFunction nextTick/);
-      expect(trace).not.toMatch(/marking dependent code.*nextTick.*weak objects/);
-    });
+    const trace = await outputOf(script, ['--trace-opt', '--trace-deopt']);
+    expect(trace).toMatch(/completed compiling.*JSFunction nextTick/);
+    expect(trace).not.toMatch(/marking dependent code.*nextTick.*weak objects/);
   });
-}
+});
 
 describe('V8 flags', () => {
   /** The tag is a hash of V8's version and flags. */
   const changesFlags = (script: string): Promise<string> =>
-    outputOf(
-      process.execPath,
-      `const tag = v8.cachedDataVersionTag(); ${script}; console.log(v8.cachedDataVersionTag() !== tag)`,
-    );
+    outputOf(`const tag = v8.cachedDataVersionTag(); ${script}; console.log(v8.cachedDataVersionTag() !== tag)`);
 
   it('are set on a future Node only if it lists them', async () => {
     const future = `Object.defineProperty(process.versions, 'node', { value: '999.0.0' })`;

@@ -133,8 +133,8 @@ it('needs no write in a checkout that is installed and built', { tags: ['unshare
   await install();
 });
 
-describe.each(NPMS)('with npm $version', { tags: ['node20', 'node24'] }, (pinned) => {
-  const pinnedNpm = useNpm(pinned);
+describe.each(NPMS)('with npm %s', (version) => {
+  const pinnedNpm = useNpm(version);
 
   it("installs although the user's settings have allow-scripts, and follows the others", async () => {
     await project.write({ 'user.npmrc': `allow-scripts=esbuild\noffline=true\nlogs-dir=${pathOf('logs')}\n` });
@@ -165,13 +165,11 @@ it('follows a changed lock file, and ends with one message while that cannot be 
   });
 });
 
-it('refuses a Node outside `engines` before it installs', async () => {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  for (const node of [`^${major}.${minor + 1}`, `^${major - 1}.0 || >=${major + 1}`]) {
-    await project.write({ 'package.json': JSON.stringify({ engines: { node } }) });
-    await expect(install()).rejects.toMatchObject({
-      code: 1,
-      stderr: `Latchkey needs Node ${node}, but this is ${process.version}. Install a current LTS release.\n`,
-    });
-  }
+it('refuses a Node below `engines` before it installs', async () => {
+  const next = Number.parseInt(process.versions.node, 10) + 1;
+  await project.write({ 'package.json': JSON.stringify({ engines: { node: `>=${next}` } }) });
+  await expect(install()).rejects.toMatchObject({
+    code: 1,
+    stderr: `Latchkey needs Node ${next} or newer, but this is ${process.version}\n`,
+  });
 });

@@ -1,6 +1,7 @@
+import { globSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { readSource } from './source-files.js';
+import { readSource, ROOT } from './source-files.js';
 
 type Locked = {
   readonly engines?: { readonly node?: string };
@@ -14,23 +15,32 @@ const LOCKED = Object.entries(
   (JSON.parse(readSource('package-lock.json')) as { packages: Record<string, Locked> }).packages,
 );
 
-/** The oldest of each line that CONTRIBUTING.md names. 24.11 is the first LTS release of its line, which TypeORM asks for. */
-const NODE_VERSIONS = ['20.19.0', '22.13.0', '24.11.0'];
+const enginesOf = (path: string): string | undefined => (JSON.parse(readSource(path)) as Locked).engines?.node;
+/** The oldest major version that is supported. */
+const NODE = enginesOf('package.json')?.replace('>=', '');
 
 const lockedWith = (isWrong: (locked: Locked) => boolean): string[] =>
   LOCKED.filter(([, locked]) => isWrong(locked)).map(([path]) => path.split('node_modules/').at(-1) ?? path);
 
-it.each(['README.md', 'docs/start/install.md', 'docs/start/tutorial.md'])('%s names those versions of Node', (path) => {
-  // A page can name them once for a checkout, and once for a release.
-  const lists = readSource(path)
-    .split('<!-- release')
-    .flatMap((part) => part.match(/\b\d\d\.\d+(?=\+)/g)?.join() ?? []);
-  expect(new Set(lists)).toEqual(new Set([NODE_VERSIONS.map((version) => version.replace(/\.0$/, '')).join()]));
+describe('the Node of `engines`', () => {
+  const find = (...patterns: string[]): string[] => globSync(patterns, { cwd: ROOT });
+
+  it.each(find('apps/sdk/package.json', 'examples/*/package.json'))('is that of %s', (path) => {
+    expect(enginesOf(path)).toBe(`>=${NODE}`);
+  });
+
+  it.each([
+    ...find('{.,apps/sdk}/README.md', 'CONTRIBUTING.md', 'docs/start/{install,tutorial}.md'),
+    ...find('{.,examples/*}/Dockerfile', '.github/workflows/{audit,ci,nightly,release}.yml'),
+    ...find('tools/{bundle-cli,compile-app}.mjs'),
+  ])('is the only one that %s names', (path) => {
+    expect(new Set(readSource(path).match(/(?<=\bnode(?: |:|-version: )?)\d\d\b/gi))).toEqual(new Set([NODE]));
+  });
 });
 
 describe('`npm ci` warns of no package', () => {
-  it.each(NODE_VERSIONS)('that does not support Node %s', (version) => {
-    expect(lockedWith(({ engines }) => !satisfies(version, engines?.node ?? '*'))).toEqual([]);
+  it('that does not support the Node of `engines`', () => {
+    expect(lockedWith(({ engines }) => !satisfies(`${NODE}.0.0`, engines?.node ?? '*'))).toEqual([]);
   });
 
   it('that is deprecated', () => {

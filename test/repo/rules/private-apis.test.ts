@@ -55,8 +55,8 @@ describe('the patches of bundled libraries', () => {
   });
 });
 
-it('sets only flags of V8 that the Node of the image has', { tags: ['node24'] }, () => {
-  const listed = execFileSync('node24', ['--v8-options'], { encoding: 'utf8' });
+it('sets only flags of V8 that Node has', () => {
+  const listed = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
   const flags = readSource('apps/server/src/heap-growth.ts').match(/(?<=setFlag\(')[\w-]+/g);
   expect(flags?.filter((flag) => !listed.includes(`  --${flag} (`))).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { PROFILES } from '../../simulator/plan.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { readSource, ROOT } from './source-files.js';
 
-type Check = { readonly script: string; readonly node: number; readonly shard?: string };
+type Check = { readonly script: string; readonly shard?: string };
 type Job = {
   readonly if?: string;
   readonly uses?: string;
@@ -23,15 +23,9 @@ describe('the CI workflow', () => {
   const checks = workflow('ci').jobs['check']?.strategy?.matrix.include ?? [];
 
   it('runs the scripts of .ci/run', () => {
-    const commands = readSource('.ci/run').match(/(?<=^(PATH=\S+ )?)npm .*/gm) ?? [];
+    const commands = readSource('.ci/run').match(/^npm .*/gm) ?? [];
     const scripts = commands.map((command) => command.replace(/^npm (run )?/, ''));
     expect(new Set(checks.map(({ script }) => script))).toEqual(new Set(scripts));
-  });
-
-  it('runs the quick tests on every supported line of Node', () => {
-    const { engines } = JSON.parse(readSource('package.json')) as { engines: { node: string } };
-    const tested = checks.filter(({ script }) => script === 'test').map(({ node }) => String(node));
-    expect(tested).toEqual(engines.node.match(/(?<=[\^=])\d+/g));
   });
 
   it('runs test:release in the same way, for a tag and on a schedule', () => {
@@ -64,7 +58,7 @@ describe('the CI workflow', () => {
     expect(readSource('.github/workflows/ci.yml') + readSource('.ci/run')).not.toMatch(/npm (ci|install)\b/);
   });
 
-  it('keeps the npm that each Node ships', () => {
+  it('keeps the npm that Node ships', () => {
     expect(readSource('.github/workflows/ci.yml') + readSource('.ci/run')).not.toMatch(/npm@|corepack/);
   });
 

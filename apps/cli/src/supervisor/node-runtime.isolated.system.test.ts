@@ -110,9 +110,8 @@ describe.each([
     expect(env).toMatchObject({ ...GLIBC_SETTINGS, NODE_OPTIONS: '--max-semi-space-size=8' });
   });
 
-  // Only Node 24 takes that option in NODE_OPTIONS, so it stands in a title here.
   it('leaves the young generation to a user who sizes the whole heap', async () => {
-    const env = { NODE_OPTIONS: '--title=--max-heap-size=512' };
+    const env = { NODE_OPTIONS: '--max-heap-size=512' };
     expect(await runtimeOf(env)).toMatchObject({ env });
   });
 });
