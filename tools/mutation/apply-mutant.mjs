@@ -30,7 +30,7 @@ export const mutationPlugin = () => ({
   name: 'latchkey-mutant',
   enforce: 'pre',
   // The cache's key is the file on disk, so the mutated one must be neither read from it nor stored in it.
-  configureVitest({ experimental_defineCacheKeyGenerator: defineCacheKey }) {
+  configureVitest({ defineCacheKeyGenerator: defineCacheKey }) {
     defineCacheKey(({ id }) => (id.split('?')[0] === `${ROOT}${wantedMutant()?.file}` ? false : undefined));
   },
   transform: (source, id) => sourceUnderTest(id.split('?')[0], source),
