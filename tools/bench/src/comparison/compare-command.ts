@@ -27,32 +27,30 @@ export type CompareFlags = Partial<ComparisonSettings> & {
 
 /** The same work against Latchkey and every peer that is installed. */
 export function compareCommand(): Command {
-  return (
-    new Command('compare')
-      .description('Runs the same work against Latchkey and each installed peer, in turns.')
-      .option('--quick', 'a smoke test: one short round at small sizes')
-      .option('--all', 'add the optional workloads, and run each workload on every peer that supports it')
-      .option('--only <workloads>', WORKLOAD_CHOICES.join(', '), listOf(WORKLOAD_CHOICES))
-      .option('--peers <names>', `${PEER_NAMES.join(', ')} or none`, listOf([...PEER_NAMES, 'none']), PEER_NAMES)
-      .option('--rounds <count>', `default ${FULL_SETTINGS.rounds}`, positiveInteger)
-      .option('--time-scale <factor>', 'multiplies the length of turns and warm-up windows', positiveNumber)
-      .option('--sessions <count>', `idle sessions; default ${FULL_SETTINGS.sessions}`, positiveInteger)
-      .option('--large-keys <count>', `keys at the restart; default ${FULL_SETTINGS.largeKeys}`, positiveInteger)
-      .option(
-        '--round-trip-ms <count>',
-        'between members, and to their clients; needs root, iproute2 and python3',
-        positiveNumber,
-      )
-      .addOption(new Option('--echo-ms <count>').argParser(positiveNumber).hideHelp())
-      // For `publish`: any of `CompareFlags`.
-      .addOption(new Option('--plan <json>').argParser((text): unknown => JSON.parse(text)).hideHelp())
-      .option('--minutes <count>', 'stop after this time, and report what is missing', positiveNumber)
-      .option('--out <folder>', 'for results.md and results.json', join('dist', 'benchmarks'))
-      .option('--data-folder <folder>', 'where the members keep their data while they run', tmpdir())
-      .action(({ plan, ...flags }: CompareFlags & { readonly plan?: object }, command: Command) =>
-        compare({ ...flags, ...plan }, command),
-      )
-  );
+  return new Command('compare')
+    .description('Runs the same work against Latchkey and each installed peer, in turns.')
+    .option('--quick', 'a smoke test: one short round at small sizes')
+    .option('--all', 'add the optional workloads, and run each workload on every peer that supports it')
+    .option('--only <workloads>', WORKLOAD_CHOICES.join(', '), listOf(WORKLOAD_CHOICES))
+    .option('--peers <names>', `${PEER_NAMES.join(', ')} or none`, listOf([...PEER_NAMES, 'none']), PEER_NAMES)
+    .option('--rounds <count>', `default ${FULL_SETTINGS.rounds}`, positiveInteger)
+    .option('--time-scale <factor>', 'multiplies the length of turns and warm-up windows', positiveNumber)
+    .option('--sessions <count>', `idle sessions; default ${FULL_SETTINGS.sessions}`, positiveInteger)
+    .option('--large-keys <count>', `keys at the restart; default ${FULL_SETTINGS.largeKeys}`, positiveInteger)
+    .option(
+      '--round-trip-ms <count>',
+      'between members, and to their clients; needs root, iproute2 and python3',
+      positiveNumber,
+    )
+    .addOption(new Option('--echo-ms <count>').argParser(positiveNumber).hideHelp())
+    // For `publish`: any of `CompareFlags`.
+    .addOption(new Option('--plan <json>').argParser((text): unknown => JSON.parse(text)).hideHelp())
+    .option('--minutes <count>', 'stop after this time, and report what is missing', positiveNumber)
+    .option('--out <folder>', 'for results.md and results.json', join('dist', 'benchmarks'))
+    .option('--data-folder <folder>', 'where the members keep their data while they run', tmpdir())
+    .action(({ plan, ...flags }: CompareFlags & { readonly plan?: object }, command: Command) =>
+      compare({ ...flags, ...plan }, command),
+    );
 }
 
 async function compare(flags: CompareFlags, command: Command): Promise<void> {
