@@ -3,6 +3,7 @@ import { join, posix, relative, sep } from 'node:path';
 import { build } from 'rolldown';
 import { isInstalled, recordBundledPackages } from './packaging/bundled-packages.mjs';
 import { LIBRARY_ALIASES, MODULE_BUILDS } from './packaging/library-aliases.mjs';
+import { EXIT_ON_OLD_NODE } from './packaging/node-check.mjs';
 import { omitGlobalWebSocket, omitUnusedImports, requireBuiltins } from './packaging/quick-start.mjs';
 
 const FOLDER = 'apps/cli/src';
@@ -50,6 +51,7 @@ export async function bundleCli(root) {
     output: {
       dir,
       format: 'esm',
+      intro: EXIT_ON_OLD_NODE,
       charset: 'ascii',
       comments: { jsdoc: false },
       codeSplitting: { groups: CHUNKS },

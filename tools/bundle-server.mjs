@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { rolldown } from 'rolldown';
 import { LIBRARY_ALIASES, MODULE_BUILDS } from './packaging/library-aliases.mjs';
 import { isInstalled, recordBundledPackages } from './packaging/bundled-packages.mjs';
+import { THROW_ON_OLD_NODE } from './packaging/node-check.mjs';
 import { omitGlobalWebSocket, omitUnusedImports, requireBuiltins } from './packaging/quick-start.mjs';
 
 const LIBRARY = /[\\/]node_modules[\\/]/;
@@ -97,6 +98,7 @@ export async function bundleServer(root) {
   const { output } = await bundle.write({
     dir: folder,
     format: 'esm',
+    intro: THROW_ON_OLD_NODE,
     sourcemap: true,
     // A node keeps its maps and its code in memory. V8 takes two bytes for each character of a file that is not all Latin-1.
     sourcemapExcludeSources: true,

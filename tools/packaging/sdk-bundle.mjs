@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { build } from 'rolldown';
 import { ROOT } from '../build-cache.mjs';
 import { LIBRARY_ALIASES } from './library-aliases.mjs';
+import { THROW_ON_OLD_NODE } from './node-check.mjs';
 import { omitGlobalWebSocket, omitUnusedImports } from './quick-start.mjs';
 
 /** @typedef {import('rolldown').OutputChunk} Chunk */
@@ -43,10 +44,11 @@ export async function bundleSdk(input, peers, outDir) {
     preserveEntrySignatures: 'strict',
     output: {
       format: 'esm',
+      intro: THROW_ON_OLD_NODE,
       polyfillRequire: false,
       minifyInternalExports: false,
       chunkFileNames: 'chunks/[name].js',
-      // As CommonJS, it reads a package.json without the import attributes that older bundlers and Node versions lack.
+      // As CommonJS, it reads a package.json without the import attributes that older bundlers lack.
       codeSplitting: { groups: [{ name: 'evaluator-version', test: /evaluator-version\.ts$/ }] },
     },
   });
@@ -108,8 +110,8 @@ async function toCommonJs({ fileName, code }) {
       comments: { jsdoc: false },
     },
   });
-  // An application that is bundled as an ES module has no `require`; Node 21 and 22.0 to 22.2 have no `getBuiltinModule`.
+  // An application that is bundled as an ES module has no `require`.
   return output[0].code.replaceAll(/(?<![\w.$])require\("([\w:/]+)"\)/g, (call, id) =>
-    isBuiltin(id) ? `(globalThis.process.getBuiltinModule?.("${id}") ?? ${call})` : call,
+    isBuiltin(id) ? `globalThis.process.getBuiltinModule("${id}")` : call,
   );
 }
