@@ -1,6 +1,6 @@
 // `npm run scenarios -- --rewrite`: the scenarios of test/raft/scenarios from their sources, without a build.
-import { register } from 'node:module';
+import { registerTypeScript } from './typescript-hooks.mjs';
 
-register('./typescript-hooks.mjs', import.meta.url);
+registerTypeScript();
 const { main } = await import('../test/raft/scenarios/runner/main.ts');
 process.exitCode = main(process.argv.slice(2));

@@ -1,6 +1,6 @@
 // `npm run simulate -- --seed N`: the simulator from its sources, without a build.
-import { register } from 'node:module';
+import { registerTypeScript } from './typescript-hooks.mjs';
 
-register('./typescript-hooks.mjs', import.meta.url);
+registerTypeScript();
 const { main } = await import('../test/simulator/cli/main.ts');
 process.exitCode = await main(process.argv.slice(2));

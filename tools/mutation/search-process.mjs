@@ -1,8 +1,8 @@
 // Searches a series of simulations on request, with the mutant of LATCHKEY_MUTANT, and stops at the first report that matches.
-import { register } from 'node:module';
 import { NO_EVIDENCE } from './verdict.mjs';
+import { registerTypeScript } from '../typescript-hooks.mjs';
 
-register('../typescript-hooks.mjs', import.meta.url);
+registerTypeScript();
 const { simulate } = await import('../../test/simulator/simulation.ts');
 const { replayCommand } = await import('../../test/simulator/report.ts');
 const { runsOf, SERIES } = await import('../../test/raft/simulation/series.ts');

@@ -1,12 +1,12 @@
 // Replaces the relative links that would be dead in a package or on its registry page. The site must have been built.
 // A link leads to the site if that has its target, because the repository's pages lack the names of the release.
 import { statSync } from 'node:fs';
-import { register } from 'node:module';
 import { posix } from 'node:path';
 import { packagedPages, READMES, rewrite } from './files.mjs';
 import { readNames } from './names.mjs';
+import { registerTypeScript } from '../typescript-hooks.mjs';
 
-register('../typescript-hooks.mjs', import.meta.url);
+registerTypeScript();
 const { routeOf, sitePathOf } = await import('../site/pages.ts');
 
 /** Code comes first, so that it stays as it is. */

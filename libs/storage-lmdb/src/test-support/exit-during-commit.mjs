@@ -1,7 +1,7 @@
 // Commits argv[3] rows to the file argv[2], and exits with 3 in the middle of committing as many again.
-import { register } from 'node:module';
+import { registerTypeScript } from '../../../../tools/typescript-hooks.mjs';
 
-register('../../../../tools/typescript-hooks.mjs', import.meta.url);
+registerTypeScript();
 const { RecordFile } = await import('../file/record-file.ts');
 const { record } = await import('../file/records.ts');
 

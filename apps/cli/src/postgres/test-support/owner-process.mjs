@@ -1,7 +1,7 @@
 // Starts an embedded Postgres, says its pid, and lives until it is killed: what `latchkey up` is to its databases.
-import { register } from 'node:module';
+import { registerTypeScript } from '../../../../../tools/typescript-hooks.mjs';
 
-register('../../../../../tools/typescript-hooks.mjs', import.meta.url);
+registerTypeScript();
 const { startEmbeddedPostgres } = await import('../embedded-postgres.ts');
 const { pid } = await startEmbeddedPostgres({ dataDirectory: process.argv[2], log: () => undefined });
 process.stdout.write(`${pid}\n`);
