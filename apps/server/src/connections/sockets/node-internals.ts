@@ -2,7 +2,6 @@
  * Everything that the server uses of Node beyond its documented API. The operator chooses the version of Node, so a missing
  * member is a warning instead of a crash. The test beside this file fails on such a version.
  */
-import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 
 /** `_parent` is the TCP socket below a TLS one. */
@@ -23,25 +22,6 @@ export function writeQueueBytes(socket: Socket & SocketInternals): number {
     warnOnce('writeQueueSize', 'a client that reads a large response slowly may be disconnected');
   }
   return 0;
-}
-
-/**
- * Once a server has an `upgrade` listener, as Socket.IO adds, Node gives it every request that offers an upgrade, and nothing responds.
- * Java's HTTP client offers `h2c` by default. Node decides by the `upgrade` property; `shouldUpgradeCallback` needs Node 22.21.
- */
-export class WebSocketUpgradesOnly extends IncomingMessage {
-  /** Declared only, because the constructor of `IncomingMessage` calls the setter. */
-  declare private offersUpgrade: boolean | null;
-
-  get upgrade(): boolean {
-    return (
-      this.offersUpgrade === true && (this.method === 'CONNECT' || /^websocket$/i.test(this.headers.upgrade ?? ''))
-    );
-  }
-
-  set upgrade(offersUpgrade: boolean | null) {
-    this.offersUpgrade = offersUpgrade;
-  }
 }
 
 /**

@@ -6,7 +6,6 @@ import { wireError } from '@latchkey/node-service';
 import { NO_SUCH_ROUTE, sendError } from './error.filter.js';
 import { sendJson } from './json-response.js';
 import { requestTimeouts } from '../../connections/uploads/incomplete-requests.js';
-import { WebSocketUpgradesOnly } from '../../connections/sockets/node-internals.js';
 import { decodeEscapes } from './name-routing.js';
 import { readBody } from '../../connections/uploads/request-body.js';
 
@@ -24,7 +23,8 @@ export function createClientServer(): Server {
     keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
     keepAlive: true,
     keepAliveInitialDelay: TCP_KEEPALIVE_DELAY_MS,
-    IncomingMessage: WebSocketUpgradesOnly,
+    // By default, Socket.IO's listener would get every offer of an upgrade, and not respond. Java's HTTP client offers `h2c`.
+    shouldUpgradeCallback: ({ headers }) => /^websocket$/i.test(headers.upgrade ?? ''),
   });
   // By default Node drops the headers after the first 1,000, even a precondition or the length of the body. Their size is limited.
   server.maxHeadersCount = 0;
