@@ -41,7 +41,7 @@ export const omitUnusedImports = {
 };
 
 /**
- * From Node 22 on, reading `WebSocket` from the global object loads Undici. engine.io reads it for its browser transport.
+ * Reading `WebSocket` from the global object loads Undici. engine.io reads it for its browser transport.
  * @type {Plugin}
  */
 export const omitGlobalWebSocket = {

@@ -71,7 +71,7 @@ export function growHeapDuring(load: Promise<unknown>, minBytes = 0): void {
 
 /**
  * Returns garbage to the system. An idle process allocates too little to start a collection, and `gc()` would mark the whole heap in one
- * pause. From Node 22 on, V8 keeps the freed pages unless it optimizes for size.
+ * pause. V8 keeps the freed pages unless it optimizes for size.
  */
 export async function shrinkHeap(): Promise<void> {
   setFlag('optimize-for-size', true);

@@ -4,17 +4,13 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { cacheFolder } from './cache-folder.js';
 
-/** Node has these from version 22. */
-type CacheFunctions = { enableCompileCache?: (folder: string) => unknown; flushCompileCache?: () => void };
-const cache = nodeModule as CacheFunctions;
-
 /** Lets Node keep the compiled code of the modules that are loaded from now on, if it can do so safely. */
 export function enableCompileCache(entry: URL): void {
   const { NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE, XDG_CACHE_HOME } = process.env;
-  if (cache.enableCompileCache === undefined || NODE_COMPILE_CACHE || NODE_DISABLE_COMPILE_CACHE) return;
+  if (NODE_COMPILE_CACHE || NODE_DISABLE_COMPILE_CACHE) return;
   try {
     const folder = cacheFolder(XDG_CACHE_HOME || join(homedir(), '.cache'), entry);
-    if (folder !== null) cache.enableCompileCache(folder);
+    if (folder !== null) nodeModule.enableCompileCache(folder);
   } catch {
     // The user has no home, or the file system is read-only or full. The program only starts more slowly.
   }
@@ -22,5 +18,5 @@ export function enableCompileCache(entry: URL): void {
 
 /** Node would save it when the process exits, which a process that is killed never does. */
 export function saveCompileCache(): void {
-  cache.flushCompileCache?.();
+  nodeModule.flushCompileCache();
 }

@@ -180,9 +180,7 @@ describe('the installed @latchkey/sdk', () => {
         await client.close();
       }`;
     await project.write({ 'no-threads.mjs': program });
-    const known = process.allowedNodeEnvironmentFlags;
-    const flags = [known.has('--permission') ? '--permission' : '--experimental-permission', '--allow-fs-read=*'];
-    if (known.has('--allow-net')) flags.push('--allow-net');
+    const flags = ['--permission', '--allow-fs-read=*', '--allow-net'];
     const { stdout, stderr } = await project.run('node', [...flags, 'no-threads.mjs'], env);
     expect(stdout).toBe('main\nmain\n');
     expect(stderr.match(/LATCHKEY_HEARTBEAT_FALLBACK/g)).toHaveLength(1);

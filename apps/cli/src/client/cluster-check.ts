@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { differentClusters, SURVEY_PATIENCE_MS, type Credentials } from '@latchkey/sdk-core';
 import { fetchWithCredentials } from './fetch-with-credentials.js';
 
@@ -13,7 +12,6 @@ export async function refuseDifferentClusters(
   timeoutMs: number,
 ): Promise<void> {
   const over = new AbortController();
-  setMaxListeners(0, over.signal);
   const startMs = performance.now();
   let timer = setTimeout(() => over.abort(), timeoutMs);
   let hasResponse = false;

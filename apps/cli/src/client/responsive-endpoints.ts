@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConnectSteps } from '@latchkey/network';
 import type { Credentials } from '@latchkey/sdk-core';
@@ -65,8 +64,6 @@ async function probeInTurn(
   const probes = new Map<string, Probe>();
   const over = new AbortController();
   const signal = search.signal === undefined ? over.signal : AbortSignal.any([over.signal, search.signal]);
-  // Each endpoint adds a probe and a pause, and Node warns of more than ten listeners.
-  setMaxListeners(0, signal);
   const pause = (ms: number): Promise<void> => delay(ms, undefined, { signal }).catch(() => undefined);
   const timer = setTimeout(() => over.abort(), patienceMs);
   const running: Promise<void>[] = [];

@@ -22,10 +22,10 @@ export async function becomeNode(entryOverride?: string): Promise<void> {
   const { LATCHKEY_STORAGE: storage, LATCHKEY_DATA_DIR: dataDir } = variables;
   if (storage === 'embedded' && dataDir) ignoreEmbeddedStore(dataDir);
   const entry = serverEntry(entryOverride);
-  // Only a new program takes the runtime settings. Node has `execve` from 22.15.
-  if ('execve' in process && typeof process.execve === 'function' && canReplaceProgram(variables)) {
+  // Only a new program takes the runtime settings.
+  if (canReplaceProgram(variables)) {
     const args = [process.execPath, ...process.execArgv, '--enable-source-maps', entry];
-    process.execve(process.execPath, args, withRuntimeSettings(variables));
+    process.execve?.(process.execPath, args, withRuntimeSettings(variables));
   }
   // Without those settings, source maps would cost about 10 MiB.
   await import(pathToFileURL(entry).href);

@@ -42,7 +42,7 @@ export class ChannelPair<Name extends keyof DiagnosticEvents> {
       if (ended === undefined) return;
       ended();
       openCount -= 1;
-      // Later, because Node 20 skips the next subscriber of a message if one leaves during it.
+      // Later, because Bun skips the next subscriber of a message if one leaves during it.
       if (isUndone && openCount === 0) queueMicrotask(() => this.#end.unsubscribe(onEnd));
     };
     this.#start.subscribe(onStart);

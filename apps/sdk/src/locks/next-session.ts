@@ -20,7 +20,6 @@ export async function nextSession(parts: Parts, request: EntryRequest, deadlineM
   const timer = parts.clock.setTimer(Math.max(0, deadlineMs - parts.clock.nowMs()), () =>
     gaveUp.abort(new UnavailableError(`${request.name}: timed out waiting for a session (${parts.whyUnanswered()})`)),
   );
-  // Not `AbortSignal.any`: in Node 20, a long-lived signal leaks memory for each signal derived from it.
   const onAbort = (): void => gaveUp.abort(signal?.reason);
   listenForAbort(signal, onAbort);
   try {

@@ -3,18 +3,9 @@ import { microtasksDone } from '../../../../test/support/virtual-clock.js';
 import type { CallOptions, RequestPort } from '../requests/request-port.js';
 import { REQUEST_TIMEOUT_MS } from './client-world.js';
 
-export type OpenPromise<Value> = {
-  readonly promise: Promise<Value>;
-  readonly resolve: (value: Value) => void;
-  readonly reject: (error: unknown) => void;
-};
+export type OpenPromise<Value> = PromiseWithResolvers<Value>;
 
-/** Node 20 has no `Promise.withResolvers`. */
-export function openPromise<Value = void>(): OpenPromise<Value> {
-  const open = {};
-  const promise = new Promise<Value>((resolve, reject) => Object.assign(open, { resolve, reject }));
-  return Object(Object.assign(open, { promise }));
-}
+export const openPromise = <Value = void>(): OpenPromise<Value> => Promise.withResolvers();
 
 type Operation = ClientRequest['op'];
 type Sent = OpenPromise<unknown> & {

@@ -31,7 +31,7 @@ function raceSignal<Result, Aborted>(
   });
 }
 
-/** A controller that also aborts with its parent. Unlike `AbortSignal.any` in Node 20, it leaves nothing behind once it has aborted. */
+/** A controller that also aborts with its parent. It leaves nothing behind once it has aborted. */
 export function childController(parent: AbortSignal): AbortController {
   const child = new AbortController();
   setMaxListeners(0, child.signal);

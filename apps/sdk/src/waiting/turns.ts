@@ -5,8 +5,7 @@ export class Turns {
   /** Waits for the earlier callers with any of these keys. Returns the function that ends the turn. */
   async take(keys: readonly string[]): Promise<() => void> {
     const earlier = keys.flatMap((key) => this.#last.get(key) ?? []);
-    let end = (): void => undefined;
-    const turn = new Promise<void>((resolve) => (end = resolve));
+    const { promise: turn, resolve: end } = Promise.withResolvers<void>();
     for (const key of keys) this.#last.set(key, turn);
     await Promise.all(earlier);
     return () => {

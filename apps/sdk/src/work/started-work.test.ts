@@ -30,7 +30,6 @@ describe('the register of work', () => {
   it('lets any number of jobs listen for the shutdown without a warning', () => {
     const { shutdown, ending } = new StartedWork();
     using emitWarning = vi.spyOn(process, 'emitWarning');
-    // Node 20 warns of the eleventh listener. Later versions have no limit to begin with.
     for (const { signal } of [shutdown, ending])
       for (let count = 0; count < 20; count += 1) signal.addEventListener('abort', () => count);
     expect(emitWarning).not.toHaveBeenCalled();

@@ -31,9 +31,8 @@ const NODE_FLAGS = [
   // Straight to the best compiler, and early, because Valgrind makes a warm-up slow.
   '--no-sparkplug',
   '--no-maglev',
-  ...(process.versions.node.startsWith('20.')
-    ? ['--interrupt-budget=8000']
-    : ['--invocation-count-for-turbofan=400', '--minimum-invocations-after-ic-update=100']),
+  '--invocation-count-for-turbofan=400',
+  '--minimum-invocations-after-ic-update=100',
   // Each of its decisions discards optimized code.
   '--no-allocation-site-pretenuring',
   // A copy of the built-in functions would have no symbols.

@@ -68,8 +68,7 @@ export class ReaderRegistry {
 
   add(reader: Reader, label: string): Registration {
     const number = (this.#lastNumber += 1);
-    let settle = (): void => undefined;
-    const attempted = new Promise<void>((resolve) => (settle = resolve));
+    const { promise: attempted, resolve: settle } = Promise.withResolvers<void>();
     if (this.#isClosed || !this.#isTakingPart) settle();
     if (!this.#isClosed) this.#entries.set(number, { reader, label, attempted: settle });
     this.#startSender(number);

@@ -24,8 +24,7 @@ export class SessionOrder {
     propose: (ready: Ready) => Promise<Result>,
   ): Promise<Result> {
     const earlier = this.lastTurns.get(session);
-    let release = (): void => undefined;
-    const released = new Promise<void>((resolve) => (release = resolve));
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     const timer = this.clock.setTimer(MAX_HOLD_MS, release);
     const turn = Promise.all([earlier, released]).then(() => {
       if (this.lastTurns.get(session) === turn) this.lastTurns.delete(session);
