@@ -13,7 +13,7 @@ function sentByNodePostgres(name: string, values: StatementValue[]): Buffer {
   connection.bind({ statement: name, values }, true);
   connection.execute(null, true);
   connection.sync();
-  const sent: unknown = stream.read();
+  const sent: unknown = stream.read(stream.readableLength);
   if (!Buffer.isBuffer(sent)) throw new Error('nothing was sent');
   return sent;
 }
