@@ -6,7 +6,12 @@ import { rolldown } from 'rolldown';
 import { LIBRARY_ALIASES, MODULE_BUILDS } from './packaging/library-aliases.mjs';
 import { isInstalled, recordBundledPackages } from './packaging/bundled-packages.mjs';
 import { THROW_ON_OLD_NODE } from './packaging/node-check.mjs';
-import { omitGlobalWebSocket, omitUnusedImports, requireBuiltins } from './packaging/quick-start.mjs';
+import {
+  deferFetchClasses,
+  omitGlobalWebSocket,
+  omitUnusedImports,
+  requireBuiltins,
+} from './packaging/quick-start.mjs';
 
 const LIBRARY = /[\\/]node_modules[\\/]/;
 /** Libraries try to load these, and work without them. */
@@ -90,6 +95,7 @@ export async function bundleServer(root) {
       hiddenFromNest,
       omitUnusedImports,
       omitGlobalWebSocket,
+      deferFetchClasses,
       requireBuiltins('http'),
       sourcePositions,
     ],

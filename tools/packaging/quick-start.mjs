@@ -56,6 +56,23 @@ export const omitGlobalWebSocket = {
 };
 
 /**
+ * Reading `Headers` or `FormData` loads Undici too. Nest reads them as it loads, but needs them only to redact a log line.
+ * @type {Plugin}
+ */
+export const deferFetchClasses = {
+  name: 'defer-fetch-classes',
+  transform: {
+    filter: { id: /@nestjs[\\/]common[\\/].*[\\/]redact\.util\.js$/ },
+    handler: (code) => ({
+      code: code
+        .replace('ENTRY_LIST_TYPES = [', 'ENTRY_LIST_TYPES = () => [')
+        .replaceAll('ENTRY_LIST_TYPES.', 'ENTRY_LIST_TYPES().'),
+      map: null,
+    }),
+  },
+};
+
+/**
  * An `import` of a built-in module reads all of its exports, and so loads what they would load on first use: Undici for node:http, the root
  * certificates for node:tls. A `require` reads none. In return, each use reads the module's property, and would see a host's stub.
  * @type {(...names: string[]) => Plugin}

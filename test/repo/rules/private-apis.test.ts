@@ -3,7 +3,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'rolldown';
 import { describe, expect, it } from 'vitest';
-import { omitGlobalWebSocket, omitUnusedImports, UNUSED_IMPORTS } from '../../../tools/packaging/quick-start.mjs';
+import {
+  deferFetchClasses,
+  omitGlobalWebSocket,
+  omitUnusedImports,
+  UNUSED_IMPORTS,
+} from '../../../tools/packaging/quick-start.mjs';
 import { kindOf } from '../../support/suites.js';
 import { readSource, ROOT, typescriptFiles } from './source-files.js';
 
@@ -52,6 +57,23 @@ describe('the patches of bundled libraries', () => {
     const readsIt = async (plugins: Plugin[]): Promise<boolean> =>
       /global\w*\.WebSocket\b/.test((await bundle(['socket.io-client'], plugins))[0].code);
     expect([await readsIt([]), await readsIt([omitGlobalWebSocket])]).toEqual([true, false]);
+  });
+
+  it('keep Nest from reading the classes of fetch until it redacts', async () => {
+    const input = ['node_modules/@nestjs/common/services/utils/redact.util.js'];
+    const whenRead = async (plugins: Plugin[]): Promise<string> => {
+      const script = `let when = 'load';
+        Object.defineProperty(globalThis, 'Headers', { get: () => (console.log(when), Map) });
+        const { createRedactor } = await import(process.argv[1]);
+        when = 'use';
+        createRedactor(['a'])(new URLSearchParams('a=b'));`;
+      const url = `data:text/javascript,${encodeURIComponent((await bundle(input, plugins))[0].code)}`;
+      return execFileSync(process.execPath, ['--input-type=module', '--eval', script, url], { encoding: 'utf8' });
+    };
+    expect([await whenRead([]), await whenRead([deferFetchClasses])]).toEqual([
+      'load\n',
+      expect.stringMatching(/^(use\n)+$/),
+    ]);
   });
 });
 
