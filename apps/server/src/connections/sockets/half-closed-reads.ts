@@ -25,8 +25,8 @@ function follow(socket: Socket): LastResponses {
   lastResponses.set(socket, last);
   keepWritableAfterEnd(socket, () => {
     if (last.read?.headersSent !== false || last.write?.writableEnded === false) return false;
-    const timer = setTimeout(() => socket.end(), GRACE_MS).unref();
-    socket.once('close', () => clearTimeout(timer));
+    // Not cancelled on close: it does nothing then, and Node would warn of an eleventh listener on a TLS socket.
+    setTimeout(() => socket.end(), GRACE_MS).unref();
     return true;
   });
   return last;
