@@ -20,8 +20,11 @@ export function scheduleOf({ expression, timeZone }: CronSchedule): Schedule {
   return schedule;
 }
 
+/** Not `Cron`: the SDK's declarations include this file, and its users do not have croner's types. */
+type Calendar = { nextRun(after: Date): Date | null };
+
 /** UTC is given as an offset, because croner looks up every date of a named zone in `Intl`, which is slow. */
-export const cronOf = (expression: string, timezone: string): Cron =>
+export const cronOf = (expression: string, timezone: string): Calendar =>
   new Cron(expression, { ...CRONER_OPTIONS, ...(timezone === 'UTC' ? { utcOffset: 0 } : { timezone }) });
 
 /** Keeps its last results, because time zones are slow, and each reading of a job's state repeats the same questions. */
