@@ -132,7 +132,9 @@ describe('the installed @latchkey/sdk', () => {
     };
     for (const [file, sdk] of Object.entries(sources)) await project.write({ [file]: flagsProgram(sdk) });
     const flags = '--ignoreConfig --strict --module nodenext --lib es2023 --types node'.split(' ');
-    await project.run('tsc', [...flags, ...Object.keys(sources)]);
+    const { stdout } = await project.run('tsc', [...flags, ...Object.keys(sources)]).catch(Object);
+    // OpenFeature's own declarations do not fit the `EventEmitter` of @types/node 26. `--skipLibCheck` would skip ours too.
+    expect(stdout.match(/^\S.*/gm)).toEqual([expect.stringMatching(/@openfeature\/server-sdk\/.*TS2344.*EventMap/)]);
     for (const file of Object.keys(sources)) {
       const args = ['--disallow-code-generation-from-strings', file.replace(/ts$/, 'js'), file];
       expect(await project.run('node', args, env)).toEqual({ stdout: 'true\n', stderr: '' });
