@@ -1,4 +1,5 @@
 // @module-tag postgres
+// @module-tag posix
 import { VERSION } from '@latchkey/node-service';
 import { connect } from '@latchkey/sdk';
 import { expect, it } from 'vitest';
