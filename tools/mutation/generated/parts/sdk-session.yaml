@@ -53,6 +53,6 @@ accepted:
       mutants:
         - '-1 → +1'
   apps/sdk/src/work/started-work.ts:
-    - equivalent: Node 24 does not warn of many listeners on a signal. On Node 20, the test of this file fails.
+    - equivalent: Node does not warn of many listeners on a signal. Bun does.
       mutants:
         - '{ setMaxListeners(0, this.shutdown.signal, this.ending.signal); } → {}'

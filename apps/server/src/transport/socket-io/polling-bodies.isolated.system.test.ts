@@ -1,6 +1,8 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { request, type ClientRequest } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
+import type { Socket } from 'node:net';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startMemoryNode, type MemoryNode } from '../../test-support/memory-node.js';
 import { BODY_BYTES_PER_SECOND, MAX_REQUEST_MS } from '../../connections/uploads/incomplete-requests.js';
@@ -35,10 +37,23 @@ const statusOf = (sent: ClientRequest): Promise<number | 'closed'> =>
     () => 'closed',
   );
 
-function post(url: string, body: string, chunkBytes: number = body.length): Promise<number | 'closed'> {
-  const sent = request(url, { method: 'POST' }).on('error', () => undefined);
-  for (let start = 0; start < body.length; start += chunkBytes) sent.write(body.slice(start, start + chunkBytes));
-  return statusOf(sent.end());
+/** Sends each chunk once the node has read the last, because Node's parser joins the chunks of one read. */
+async function post(url: string, body: string, chunkBytes: number = body.length): Promise<number | 'closed'> {
+  const arrival = Promise.withResolvers<Socket>();
+  const onRequest = (message: unknown): void => arrival.resolve(Object(message).socket);
+  subscribe('http.server.request.start', onRequest);
+  const sent = request(url, { method: 'POST', agent: false }).on('error', () => undefined);
+  const status = statusOf(sent);
+  sent.setNoDelay();
+  sent.flushHeaders();
+  const reader = await arrival.promise;
+  unsubscribe('http.server.request.start', onRequest);
+  for (let start = 0; start < body.length; start += chunkBytes) {
+    await new Promise((resolve) => sent.write(body.slice(start, start + chunkBytes), resolve));
+    while (!reader.destroyed && reader.bytesRead < (sent.socket?.bytesWritten ?? 0)) await setImmediate();
+  }
+  sent.end();
+  return status;
 }
 
 describe('the body of a polling request', () => {
