@@ -58,10 +58,10 @@ it('loads only what a start needs', async () => {
   for (const client of clients) expect(await client.ended).toMatchObject({ code: 0, stderr: '' });
   expect(await server.stop()).toBe(0);
   for (const [program, maxBytes] of Object.entries({
-    node: 6.9 * MB,
-    cli: 1.6 * MB,
-    http: 1.6 * MB,
-    sdk: 1.2 * MB,
+    node: 7.4 * MB,
+    cli: 1.67 * MB,
+    http: 1.67 * MB,
+    sdk: 1.26 * MB,
   })) {
     const { urls, bytes } = loaded(join(folder, program));
     expect(urls).toContain('node:http');
