@@ -14,11 +14,15 @@ import { FURTHER_STEPS, LOCKS, REQUESTS, SERVICES, WITHOUT_OWN_WORK } from './se
 
 beforeAll(buildSdkPackage, 300_000);
 
-async function stopsInOrder(replicas: Replicas, replica: Replica): Promise<void> {
+async function exitsAtSignal(replicas: Replicas, replica: Replica): Promise<void> {
   await replica.signal('SIGTERM');
   expect(replicas.read('crashes'), replica.output()).toBe('');
   // Nest ends by raising the signal again.
   expect([0, 143], replica.output()).toContain(await replica.exitCode);
+}
+
+async function stopsInOrder(replicas: Replicas, replica: Replica): Promise<void> {
+  await exitsAtSignal(replicas, replica);
   // Only the test's own session is left, so no lock stays taken.
   expect(await replicas.admin.instances()).toHaveLength(1);
 }
@@ -88,7 +92,10 @@ describe('a service of the manual', { tags: NEEDED }, () => {
       replicas.hold('old');
       const replica = await replicas.startWorking('old', service.trigger);
       await replicas.begins('old', replica);
-      await stopsInOrder(replicas, replica);
+      await exitsAtSignal(replicas, replica);
+      // The function never ended, so its lock passes on only when the session expires.
+      expect((await replicas.admin.listLocks()).locks).toHaveLength(1);
+      await expect.poll(async () => (await replicas.admin.listLocks()).locks).toEqual([]);
     },
   );
 
