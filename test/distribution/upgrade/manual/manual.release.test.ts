@@ -1,5 +1,5 @@
 // Runs the examples of the previous release's manual on this build. Each works, or is listed in changes.ts.
-import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { compileSamples, samplesOf } from '../../../repo/docs/compile-samples.js';
@@ -40,6 +40,10 @@ const CHANGED_PROJECTS = releasedFiles('examples')
 async function step(run: PageRun, block: Block): Promise<void> {
   if (!isRun(block)) return;
   const { place, text } = block;
+  // Its reader has the OpenTelemetry of that time, whose packages were since renamed.
+  const telemetry = 'node_modules/@opentelemetry';
+  if (text.includes('@opentelemetry/') && !existsSync(join(run.folder, telemetry)))
+    symlinkSync(join(RELEASE.root, telemetry), join(run.folder, telemetry));
   const failure = FAILURES[place];
   const edit = (failure ?? OTHER_OUTPUTS[place])?.edit;
   if (edit === undefined) return run.step(block);
