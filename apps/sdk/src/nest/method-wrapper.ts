@@ -117,11 +117,13 @@ export function onOverride({ target, key }: Method, wrap: (override: Method) => 
 
 /** `super.name`, `super[…]`, or the helper with the name in quotes that esbuild puts in their place for an older target. */
 const SUPER_MEMBER = /\bsuper\s*(?:\[|\.\s*([$\p{ID_Continue}]+))|__superGet\([^"]*"([^"]*)"/gu;
+/** Comments and texts, but not that helper's quoted name. If this takes code for one, the override gets the lock. */
+const NOT_CODE = /(__superGet\([^"]*"[^"]*")|\/\/.*|\/\*[^]*?\*\/|(['"`])(?:\\[^]|(?!\2)[^\\])*\2/g;
 
 function callsSuper(method: object, key: string | symbol): boolean {
   const original = originals.get(method);
   if (original !== undefined) return callsSuper(original, key);
-  const members = Function.prototype.toString.call(method).matchAll(SUPER_MEMBER);
+  const members = Function.prototype.toString.call(method).replace(NOT_CODE, '$1').matchAll(SUPER_MEMBER);
   return Array.from(members).some(([, name, quoted]) => (name ?? quoted ?? key) === key);
 }
 

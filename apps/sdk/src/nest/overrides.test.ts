@@ -1,3 +1,4 @@
+import { runInThisContext } from 'node:vm';
 import { Controller, Get, Module, Scope } from '@nestjs/common';
 import { LazyModuleLoader } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
@@ -117,6 +118,19 @@ describe('an override of a @Locked method', () => {
       }
     }
     expect(await locksDuringCall(Supervised)).toEqual(['orders/1', 'stock']);
+  });
+
+  it.each([
+    '// replaces super.pay()',
+    '/* replaces\n super.pay() */',
+    `log('it\\'s not super.pay()');`,
+    'log("super.pay()");',
+    'log(`super.pay()`);',
+  ])('takes them although its text has %s', async (text) => {
+    // A compiler would drop the comments.
+    const source = `(Base, held, log) => class extends Base { pay(id, client) {\n${text}\nreturn held(client); } }`;
+    const useClass = runInThisContext(source)(Orders, heldLocks, () => undefined);
+    expect(await locksDuringCall(useClass)).toEqual(['orders/1', 'stock']);
   });
 
   it('gets the lock in the parameter that has @CurrentLock in the base class', async () => {
