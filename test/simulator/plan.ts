@@ -358,3 +358,7 @@ function benchmark(): Partial<SimulationPlan> {
     leaseTtlMs: 5_000,
   };
 }
+
+/** What to add to a wait that must not run out in a takeover. Timed holds that are left to expire can keep a lock for most of a run. */
+export const timedHoldsWaitMs = (plan: SimulationPlan): number =>
+  hasSingleIncidents(plan) && plan.faults.timedLocks !== undefined ? plan.safetyMs : 0;

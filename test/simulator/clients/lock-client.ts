@@ -1,6 +1,6 @@
 import type { ClientCore, Lock } from '@latchkey/sdk-core';
 import type { LockBelief } from '../invariants/client-beliefs.js';
-import { hasSingleIncidents } from '../plan.js';
+import { hasSingleIncidents, timedHoldsWaitMs } from '../plan.js';
 import { SdkClient, type ClientWorld } from './sdk-client.js';
 
 const HOLD_MS = { min: 5, max: 1_500 };
@@ -66,7 +66,9 @@ export class LockClient {
   private async acquired(core: ClientCore, name: string): Promise<Lock | null> {
     const { world, random } = this.context;
     // A wait that runs out during a takeover rightly fails.
-    const extraMs = hasSingleIncidents(world.plan) ? this.sdk.options.requestTimeoutMs : 0;
+    const extraMs = hasSingleIncidents(world.plan)
+      ? this.sdk.options.requestTimeoutMs + timedHoldsWaitMs(world.plan)
+      : 0;
     const waitMs = random.chance(TRY_CHANCE)
       ? 0
       : extraMs + Math.round(random.between(PATIENCE_MS.min, PATIENCE_MS.max));

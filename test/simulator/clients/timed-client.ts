@@ -3,6 +3,7 @@ import type { ClientCore } from '@latchkey/sdk-core';
 import { hasCode } from '../../../apps/sdk/src/errors/latchkey-error.js';
 import type { LockBelief } from '../invariants/client-beliefs.js';
 import type { TimedHoldLaws } from '../invariants/timed-hold-laws.js';
+import { timedHoldsWaitMs } from '../plan.js';
 import type { OperationCounts } from '../scenarios/scenario-run.js';
 import { SdkClient, type ClientWorld } from './sdk-client.js';
 
@@ -79,7 +80,8 @@ export class TimedClient {
       world.queue.schedule(soonMs, () => process.pause());
       world.queue.schedule(soonMs + 1.5 * world.plan.leaseTtlMs, () => process.resume());
     }
-    const hold = await this.attempt(sdk, handle?.acquire({ waitMs: random.pick([0, WAIT_MS]), signal: abort.signal }));
+    const waitMs = random.pick([0, WAIT_MS + timedHoldsWaitMs(world.plan)]);
+    const hold = await this.attempt(sdk, handle?.acquire({ waitMs, signal: abort.signal }));
     return hold === undefined ? null : this.take({ hold, sdk, isLong });
   }
 
