@@ -9,7 +9,7 @@ const DONE = 'all pods are current and ready';
 async function progress() {
   const response = await fetch(`${server}/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/${STATEFUL_SET}`, {
     // The kubelet rotates the token.
-    headers: { authorization: `Bearer ${await readFile(TOKEN_FILE, 'utf8')}` },
+    headers: { authorization: `Bearer ${await readFile(String(TOKEN_FILE), 'utf8')}` },
     signal: AbortSignal.timeout(4_000),
   });
   const { message, metadata, spec, status } = await response.json();
