@@ -1,4 +1,5 @@
 // Runs the examples of the previous release's manual on this build. Each works, or is listed in changes.ts.
+// @module-tag posix
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
