@@ -154,7 +154,7 @@ export class Fleet {
       model.fallsBehind(namespace);
       await goOnWriting();
       resume();
-      model.recovers(namespace);
+      model.catchesUp(namespace);
     };
     const incidents = this.options.hasIncidents
       ? [storeBadValue, namespace === 'shop' ? hangInstance : storeBadValue]

@@ -1,4 +1,6 @@
 // What the list must hold, by what the applications themselves have experienced. It knows nothing of nodes or logs.
+import { SHARE_INTERVAL_MS } from '../../../libs/node-service/src/config/readers/acceptances.js';
+
 const MINUTE_MS = 60_000;
 /** Covers a report, a round trip and an election. */
 const MARGIN_MS = 4_000;
@@ -79,6 +81,13 @@ export class Model {
   recovers(namespace: string): void {
     this.notePossible();
     this.settings.delete(namespace);
+  }
+
+  /** An acceptance is no log entry, so the other nodes learn of it only when it is shared. */
+  catchesUp(namespace: string): void {
+    this.recovers(namespace);
+    const name = `setting ${namespace}`;
+    if (this.possibleAtMs.get(name) === this.nowMs()) this.possibleAtMs.set(name, this.nowMs() + SHARE_INTERVAL_MS);
   }
 
   expectation(): Expectation {
