@@ -12,9 +12,9 @@ const QUICK = { quick: true, timeScale: 0.1 };
 
 export function publishCommand(): Command {
   return new Command('publish')
-    .description('Measures the figures of the manual and the README, and rewrites them; 40 minutes, as root.')
+    .description('Measures the figures of the manual and the README, and rewrites them; 90 minutes, as root.')
     .option('--quick', 'a smoke test, which the pages label as one')
-    .option('--replicas', 'only the figures of replicas that follow a setting; ten minutes')
+    .option('--replicas', 'only the figures of replicas that follow a setting; 20 minutes for each system')
     .action(publish);
 }
 

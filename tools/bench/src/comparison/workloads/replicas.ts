@@ -8,49 +8,42 @@ import type { Trial, Workload } from '../workload.js';
 import { ReplicaFleet } from './replica-fleet.js';
 import { sendSteadily } from './steady-sender.js';
 
-const CHANGE_INTERVAL_MS = 300;
-/** Each half has four periods of renewals, and so many changes that their CPU outweighs the noise of the rest. */
-const TURN_MS = 24_000;
+/** Each half has 15 periods of renewals, so that one full garbage collection is a small part of its CPU. */
+const TURN_MS = 100_000;
+const PERIODS_PER_HALF = 15;
 const LOCK_PAIRS_PER_SECOND = 20;
 /** The warm-up has as many deliveries with any number of replicas. */
 const WARM_UP_DELIVERIES = 20_000;
 
-/** A turn is idle for its first half, and changes the value in the other. */
+type Shape = {
+  readonly count: number;
+  /** Short enough that the changes cost more CPU than the rest. */
+  readonly changeIntervalMs: number;
+  readonly hasLockTraffic?: boolean;
+};
+
+const LARGE: Shape = { count: 1_000, changeIntervalMs: 300 };
+const SMALL: Shape = { count: 100, changeIntervalMs: 75 };
+
 const replicas = (
-  count: number,
+  shape: Shape,
   following: Following,
-  title = WORKLOAD_NAMES.replicas(count, following),
+  title = WORKLOAD_NAMES.replicas(shape.count, following),
 ): Workload => ({
-  name: `replicas${count}`,
+  name: `replicas${shape.count}`,
   title,
   stage: 'replicas',
-  needs: ['watch'],
+  needs: shape.hasLockTraffic === true ? ['watch', 'lock'] : ['watch'],
   systems: following === 'setting' ? ['latchkey', 'etcd', 'zookeeper'] : ['latchkey'],
   isOptional: true,
   turnMs: TURN_MS,
   maxRounds: 3,
   start: async ({ cluster, client, settings }) => {
-    const fleet = await ReplicaFleet.open(cluster, client, count, following);
-    for (let sent = 0; sent < WARM_UP_DELIVERIES * settings.timeScale; sent += count) await fleet.change();
+    const fleet = await ReplicaFleet.open(cluster, client, shape.count, following);
+    for (let sent = 0; sent < WARM_UP_DELIVERIES * settings.timeScale; sent += shape.count) await fleet.change();
     const turn: Trial['turn'] = async (durationMs) => {
-      const startMs = performance.now();
-      const changes = Math.ceil(durationMs / 2 / CHANGE_INTERVAL_MS);
-      const sleepUntil = (interval: number): Promise<void> =>
-        sleep(Math.max(0, startMs + interval * CHANGE_INTERVAL_MS - performance.now()));
-      const idle = await cpuDuring(cluster, () => sleepUntil(changes));
-      const delaysMs: number[] = [];
-      const busy = await cpuDuring(cluster, async () => {
-        while (delaysMs.length < changes) {
-          delaysMs.push(await fleet.change());
-          await sleepUntil(changes + delaysMs.length);
-        }
-      });
-      const idleShare = idle.cpuMs / idle.elapsedMs;
-      return samplesOf(title, {
-        lastReplicaMs: summarize(delaysMs).p50,
-        changeCpuMs: Math.max(0, busy.cpuMs - idleShare * busy.elapsedMs) / changes,
-        cpuPercent: idleShare * 100,
-      });
+      const measure = (): Promise<Figures> => measureTurn(cluster, fleet, shape, durationMs);
+      return samplesOf(title, await (shape.hasLockTraffic === true ? besideLocks(client, measure) : measure()));
     };
     // The first idle seconds still collect and compile what the fleet's start has left.
     await turn((TURN_MS / 2) * settings.timeScale);
@@ -58,24 +51,37 @@ const replicas = (
   },
 });
 
-const quietFleet = replicas(1_000, 'setting', WORKLOAD_NAMES.busyReplicas);
-
-const busyReplicas: Workload = {
-  ...quietFleet,
-  needs: ['watch', 'lock'],
-  start: async (context) => {
-    const trial = await quietFleet.start(context);
-    const turn: Trial['turn'] = (durationMs) => besideLocks(context.client, () => trial.turn(durationMs));
-    await turn((TURN_MS / 3) * context.settings.timeScale);
-    return { ...trial, turn };
-  },
-};
-
 /** The large fleet comes first, because the start of a new cluster would hide the cost of the small one. */
 export const REPLICA_WORKLOADS: readonly Workload[] = [
-  ...[1_000, 100].flatMap((count) => [replicas(count, 'setting'), replicas(count, 'key')]),
-  busyReplicas,
+  ...[LARGE, SMALL].flatMap((shape) => [replicas(shape, 'setting'), replicas(shape, 'key')]),
+  replicas({ ...LARGE, hasLockTraffic: true }, 'setting', WORKLOAD_NAMES.busyReplicas),
 ];
+
+type Figures = Readonly<Record<'lastReplicaMs' | 'changeCpuMs' | 'cpuPercent', number>>;
+
+/** A turn is idle for its first half, and changes the value in the other. */
+async function measureTurn(cluster: Cluster, fleet: ReplicaFleet, shape: Shape, durationMs: number): Promise<Figures> {
+  const halfMs = durationMs / 2;
+  const periodMs = halfMs / PERIODS_PER_HALF;
+  const changes = Math.ceil((halfMs - periodMs) / shape.changeIntervalMs);
+  const idle = await cpuDuring(cluster, () => sleep(halfMs));
+  const delaysMs: number[] = [];
+  const busy = await cpuDuring(cluster, async () => {
+    const startMs = performance.now();
+    while (delaysMs.length < changes) {
+      delaysMs.push(await fleet.change());
+      await sleep(Math.max(0, startMs + delaysMs.length * shape.changeIntervalMs - performance.now()));
+    }
+    // Acceptances travel with the next renewal. They are a cost of the changes, not of the next idle half.
+    await sleep(periodMs);
+  });
+  const idleShare = idle.cpuMs / idle.elapsedMs;
+  return {
+    lastReplicaMs: summarize(delaysMs).p50,
+    changeCpuMs: Math.max(0, busy.cpuMs - idleShare * busy.elapsedMs) / changes,
+    cpuPercent: idleShare * 100,
+  };
+}
 
 async function besideLocks<Result>(client: Client, work: () => Promise<Result>): Promise<Result> {
   const names = Array.from({ length: LOCK_PAIRS_PER_SECOND }, (_, at) => `beside/${at}`);
