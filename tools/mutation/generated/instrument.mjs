@@ -15,8 +15,8 @@ export async function instrument(paths) {
   const texts = new Map(paths.map((path) => [path, readFileSync(path, 'utf8')]));
   const { files, mutants } = await new Instrumenter(SILENT).instrument(
     Array.from(texts, ([name, content]) => ({ name, content, mutate: true })),
-    // Strings are messages, or tags that the type checker guards.
-    { plugins: null, excludedMutations: ['StringLiteral'], ignorers: [] },
+    // Strings are messages, or tags that the type checker guards. NestJS decorates parameters, which only legacy decorators can.
+    { plugins: null, excludedMutations: ['StringLiteral'], ignorers: [], legacyDecorators: true },
   );
   const counts = new Map();
   const named = ({ id, fileName: file, location, replacement }) => {
