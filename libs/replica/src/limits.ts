@@ -169,6 +169,9 @@ export const ADMISSION_GRACE_HEARTBEATS = 2;
  */
 export const ADMISSION_LONE_GRACE_MS = 3_000;
 
+/** How long a sole initial member waits for callers before it creates a cluster. Members redial every 500 ms. */
+export const ADMISSION_CALLERS_MS = 1_500;
+
 /** Interval, in election timeouts, at which a node that has lost its data asks the leader to release it. */
 export const RELEASE_ASK_ELECTION_TIMEOUTS = 0.5;
 

@@ -18,7 +18,7 @@ export type PeerRosterOptions = {
   readonly keepOthersMs: number;
 };
 
-type OtherPeer = { readonly peer: PeerAddress; readonly untilMs: number };
+type OtherPeer = { readonly peer: PeerAddress; readonly untilMs: number; readonly isCaller?: boolean };
 
 /**
  * Decides which peers the transport connects to:
@@ -112,6 +112,19 @@ export class PeerRoster {
       if (!this.members.has(peer.id)) this.others.set(peer.id, { peer: this.withAddress(peer), untilMs });
     }
     this.publish();
+  }
+
+  /** Connects, for a while, to a node that has dialled this one, unless this node has members to talk to. */
+  called(id: NodeId): void {
+    if (this.members.size > 0 || id === this.options.nodeId) return;
+    const untilMs = this.options.clock.nowMs() + this.options.keepOthersMs;
+    this.others.set(id, { peer: this.withAddress({ id, address: null }), untilMs, isCaller: true });
+    this.publish();
+  }
+
+  /** Whether the node is a peer only because it has dialled this one. */
+  isCaller(id: NodeId): boolean {
+    return this.others.get(id)?.isCaller === true;
   }
 
   /** @param latest the latest membership of the log */

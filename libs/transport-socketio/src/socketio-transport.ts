@@ -9,7 +9,7 @@
  * Bulk messages go over a second connection, which comes and goes unnoticed (`bulk-link.ts`).
  */
 import type { NodeId } from '@latchkey/raft';
-import { invariant } from '@latchkey/raft';
+import { invariant, nodeId as checkedNodeId } from '@latchkey/raft';
 import type { PeerAddress, PeerMessage, PeerTransport, PeerTransportHandlers } from '@latchkey/replica';
 import type { HandshakeIdentity } from './handshake/peer-handshake.js';
 import { minSecretBytes, oldestPeerProtocolVersion, protocolVersionFor } from './handshake/peer-handshake.js';
@@ -65,6 +65,7 @@ export function createSocketIoTransport(options: SocketIoTransportOptions): Sock
 }
 
 class ConnectedTransport implements SocketIoTransport {
+  readonly reportsCallers = true;
   readonly #options: SocketIoTransportOptions;
   readonly #identity: HandshakeIdentity;
   readonly #limits: PeerTransportLimits;
@@ -92,7 +93,7 @@ class ConnectedTransport implements SocketIoTransport {
       tls: options.tls ?? null,
       host: options.listenHost,
       port: options.listenPort,
-      findPeer: (claimed) => [...this.#links.keys()].find((id) => id === claimed) ?? null,
+      findPeer: (claimed) => this.#findPeer(claimed),
       admitsMain: (peer, openedAtMs) => this.#links.get(peer)?.admitsMain(openedAtMs) ?? false,
       onConnected: (peer, channel, wire) => this.#links.get(peer)?.attach(channel, wire) ?? null,
       warn: this.#warn,
@@ -169,6 +170,18 @@ class ConnectedTransport implements SocketIoTransport {
     for (const link of this.#links.values()) this.#leave(link);
     await Promise.all(this.#leaving);
     await this.#listener.close();
+  }
+
+  /** Called only for a dialler that has proved the secret and the cluster id. */
+  #findPeer(claimed: string): NodeId | null {
+    let caller: NodeId;
+    try {
+      caller = checkedNodeId(claimed);
+    } catch {
+      return null;
+    }
+    if (!this.#links.has(caller)) this.#handlers?.onCaller?.(caller);
+    return this.#links.has(caller) ? caller : null;
   }
 
   #leave(link: PeerLink): void {

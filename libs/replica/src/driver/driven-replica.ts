@@ -16,6 +16,7 @@ import { noLeader, outcomeUnknown, overloaded, shuttingDown } from '../proposals
 import { hasEnded } from '../phases.js';
 import type { ProposeOptions, Replica, ReplicaOptions, ReplicaStatus } from '../replica-api.js';
 import type { CreateCore } from '../raft-core.js';
+import { admitCaller, screensOut } from './callers.js';
 import { ReplicaDriver } from './replica-driver.js';
 import type { ReplicaError } from '../replica-error.js';
 import { notLeader } from '../requests/transfer-requests.js';
@@ -174,7 +175,10 @@ export class DrivenReplica<Outcome> implements Replica<Outcome> {
     }
     this.isTransportStarted = true;
     await options.transport.start({
-      onMessage: (from, message) => driver.onMessage(from, message),
+      onMessage: (from, message) => {
+        if (!screensOut(driver, from, message)) driver.onMessage(from, message);
+      },
+      onCaller: (caller) => admitCaller(driver, caller),
       onPeerUp: (peer) => driver.onPeerChange(peer, true),
       onPeerDown: (peer) => driver.onPeerChange(peer, false),
       onTransfer: (peer, kind) => {

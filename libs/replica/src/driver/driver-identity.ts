@@ -30,6 +30,7 @@ export function createNodeIdentity<Outcome>(
     incarnation,
     configured,
     configuredPeers: options.configuredPeers,
+    reportsCallers: options.transport.reportsCallers === true,
     heartbeatIntervalMs,
     electionTimeoutMs,
     logStore,

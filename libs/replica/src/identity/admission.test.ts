@@ -27,6 +27,7 @@ function admissionOf(kind: StandingKind): Admission {
       membershipIndex: logIndex(kind === 'returning' ? OWN_INDEX : 0),
       initialMembership: kind === 'joining' ? NOBODY : THREE,
       possibleVoters: kind === 'joining' ? [] : THREE.voters,
+      needsCallers: false,
       askedFirst: [],
     },
   });
@@ -44,6 +45,7 @@ function loneAdmission(): Admission {
       membershipIndex: logIndex(0),
       initialMembership: alone,
       possibleVoters: [N1],
+      needsCallers: false,
       askedFirst: [N2, N3],
     },
   });

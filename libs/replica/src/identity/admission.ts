@@ -1,5 +1,5 @@
 import type { LogIndex, Membership, NodeId } from '@latchkey/raft';
-import { ADMISSION_GRACE_HEARTBEATS, ADMISSION_LONE_GRACE_MS } from '../limits.js';
+import { ADMISSION_CALLERS_MS, ADMISSION_GRACE_HEARTBEATS, ADMISSION_LONE_GRACE_MS } from '../limits.js';
 import type { StoreVerdict } from '../ports/identity-messages.js';
 import { hasMajority, hasVote, votersOf } from '../quorum-of.js';
 import type { StoreStanding } from './store-standing.js';
@@ -33,7 +33,7 @@ export type AdmissionOptions = {
  * - A node that has participated before needs a majority of the voters, itself included, to welcome its store.
  * - The cluster's first start needs every initial member. With fewer, a wiped node could not be told from a new one.
  * - A sole voter also asks the other nodes in its settings. On its first start it waits for all of them, later only
- *   briefly.
+ *   briefly. If its settings name none, its first start waits briefly for nodes that dial it, and asks those.
  * - A joining node waits until a majority confirms that it is not a voter, since it may be a voter that was wiped.
  */
 export class Admission {
@@ -42,6 +42,8 @@ export class Admission {
   private readonly verdicts = new Map<NodeId, StoreVerdict>();
   private admissibleSinceMs = Infinity;
   private askedOthersSinceMs = Infinity;
+  /** Null before the wait for callers, and Infinity after it. */
+  private callersDeadlineMs: number | null = null;
 
   private readonly graceMs: number;
 
@@ -93,11 +95,16 @@ export class Admission {
 
   /** When `decide` may change its result without another response; Infinity if it cannot. */
   nextDeadlineMs(): number {
-    return Math.min(this.admissibleSinceMs + this.graceMs, this.askedOthersSinceMs + ADMISSION_LONE_GRACE_MS);
+    return Math.min(
+      this.admissibleSinceMs + this.graceMs,
+      this.askedOthersSinceMs + ADMISSION_LONE_GRACE_MS,
+      this.callersDeadlineMs ?? Infinity,
+    );
   }
 
   private isAdmitted(nowMs: number): boolean {
     const { nodeId, standing } = this.options;
+    if (this.awaitsCallers(nowMs)) return false;
     const membership = this.latestMembership();
     // A joining node that is listed as a voter must have been wiped. It is not admitted, and waits for a verdict that
     // reports the loss.
@@ -115,6 +122,14 @@ export class Admission {
     }
     this.admissibleSinceMs = Math.min(this.admissibleSinceMs, nowMs);
     return nowMs >= this.admissibleSinceMs + this.graceMs;
+  }
+
+  private awaitsCallers(nowMs: number): boolean {
+    const { kind, needsCallers } = this.options.standing;
+    if (kind !== 'founding' || !needsCallers) return false;
+    this.callersDeadlineMs ??= nowMs + ADMISSION_CALLERS_MS;
+    if (nowMs >= this.callersDeadlineMs) this.callersDeadlineMs = Infinity;
+    return this.callersDeadlineMs !== Infinity || [...this.verdicts.keys()].some((peer) => !this.answers.has(peer));
   }
 
   private haveConfiguredPeersResponded(nowMs: number): boolean {

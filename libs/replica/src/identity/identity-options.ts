@@ -19,6 +19,7 @@ export type NodeIdentityOptions = IdentityOptions & {
   readonly incarnation: number;
   readonly configured: Membership;
   readonly configuredPeers: readonly NodeId[];
+  readonly reportsCallers: boolean;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
   readonly logStore: LogStore;

@@ -370,10 +370,10 @@ export class NodeIdentity {
     this.options.host.schedule();
   }
 
-  private sendClaim(peer: NodeId, wantsVerdict = this.stage === 'admitting'): void {
-    const { watch } = this;
-    if (watch === null) return;
-    this.options.host.send(peer, { type: 'storeClaim', claim: watch.claim(), wantsVerdict });
+  private sendClaim(peer: NodeId, mayAsk = true): void {
+    if (this.watch === null) return;
+    const wantsVerdict = mayAsk && (this.stage === 'admitting' || this.standing?.needsCallers === true);
+    this.options.host.send(peer, { type: 'storeClaim', claim: this.watch.claim(), wantsVerdict });
   }
 
   private release(): void {

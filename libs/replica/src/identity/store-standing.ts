@@ -6,7 +6,7 @@ import { hasVote, NO_MEMBERS, votersOf } from '../quorum-of.js';
 
 /**
  * The node's situation at startup, according to its store and settings.
- * - `alone`: it is the sole voter, and no other node is configured.
+ * - `alone`: it is the sole voter, and has no other node to ask.
  * - `founding`: it is an initial member, at the cluster's first start.
  * - `joining`: its store is empty, and it does not expect to be a voter.
  * - `returning`: it has participated before.
@@ -28,6 +28,8 @@ export type StoreStanding = {
    * know that the cluster has grown since, which means that this store was wiped or rolled back.
    */
   readonly askedFirst: readonly NodeId[];
+  /** The settings name no other node, so only a node that dials this one can tell it that the cluster has grown. */
+  readonly needsCallers: boolean;
 };
 
 /** The settings against which a store is checked. */
@@ -36,6 +38,8 @@ export type StandingContext = {
   /** The configured initial membership; empty for a joining node. */
   readonly configured: Membership;
   readonly configuredPeers: readonly NodeId[];
+  /** See `PeerTransport.reportsCallers`. */
+  readonly reportsCallers?: boolean;
 };
 
 /** @throws LogStoreError `foreign` if the store has other initial members than the settings, and no later membership */
@@ -47,10 +51,14 @@ export function standingOf(identity: StoreIdentity, durable: DurableState, conte
   const membership = latest?.membership ?? initialMembership;
   const all = [initialMembership, ...memberships.map((known) => known.membership)];
   const isOnly = isOnlyVoter(membership, nodeId);
-  const askedFirst = isOnly ? context.configuredPeers.filter((id) => id !== nodeId) : [];
+  const others = context.configuredPeers.filter((id) => id !== nodeId);
+  const needsCallers = others.length === 0 && context.reportsCallers === true;
+  const kind = kindOf(identity, membership, nodeId);
+  const isAlone = isOnly && others.length === 0 && !(needsCallers && kind === 'founding');
   return {
-    kind: isOnly && askedFirst.length === 0 ? 'alone' : kindOf(identity, membership, nodeId),
-    askedFirst,
+    kind: isAlone ? 'alone' : kind,
+    askedFirst: isOnly ? others : [],
+    needsCallers,
     membership,
     membershipIndex: latest?.index ?? logIndex(0),
     initialMembership,

@@ -93,6 +93,11 @@ export interface PeerTransportHandlers {
    * `bulk` at both ends, and keeps it from being repeated.
    */
   onTransfer?(peer: NodeId, kind: 'incoming' | 'outgoing' | 'bulk'): void;
+  /**
+   * A node that is not a peer has dialled, and has proved that it belongs to this cluster. The transport accepts the
+   * connection if the handler makes it a peer, with `setPeers`.
+   */
+  onCaller?(caller: NodeId): void;
 }
 
 /**
@@ -102,6 +107,8 @@ export interface PeerTransportHandlers {
  * keep messages for a peer that is not connected (FAILURE-MODES 49), or grow without limit when a peer is slow.
  */
 export interface PeerTransport {
+  /** Whether the transport calls `onCaller`. */
+  readonly reportsCallers?: boolean;
   /** Starts listening and connecting to peers. Resolves once this node's listener is open. */
   start(handlers: PeerTransportHandlers): Promise<void>;
   /** Sends or drops the message. Never blocks and never throws. The caller must not modify the message afterwards. */

@@ -45,6 +45,10 @@ export class PeerVersions implements PeerTransport {
     readonly own: BuildVersion,
   ) {}
 
+  get reportsCallers(): boolean {
+    return this.transport.reportsCallers === true;
+  }
+
   /** Null for a peer that is not connected or has announced nothing yet. */
   of(peer: NodeId): BuildVersion | null {
     return this.peers.get(peer) ?? null;
@@ -58,6 +62,7 @@ export class PeerVersions implements PeerTransport {
         else handlers.onMessage(from, message);
       },
       onTransfer: (peer, kind) => handlers.onTransfer?.(peer, kind),
+      onCaller: (caller) => handlers.onCaller?.(caller),
       onPeerUp: (peer) => {
         this.peers.set(peer, null);
         this.ask(peer);

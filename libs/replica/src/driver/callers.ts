@@ -1,0 +1,39 @@
+// A node that created its cluster alone may have settings that name no other node, although the cluster has grown. On
+// an empty store it would create a second cluster. The members still dial it, so it accepts them as peers and asks them
+// about its store (docs/internals/decisions/0012-identity-and-rejoin.md).
+import type { NodeId } from '@latchkey/raft';
+import { LogStoreError } from '../ports/log-store.js';
+import type { PeerMessage } from '../ports/peer-transport.js';
+import { votersOf } from '../quorum-of.js';
+import type { DriverHandle } from './driver-handle.js';
+
+export function admitCaller<Outcome>(driver: DriverHandle<Outcome>, caller: NodeId): void {
+  if (driver.identity?.standing?.needsCallers !== true) return;
+  driver.parts.roster.called(caller);
+  driver.schedule();
+}
+
+/**
+ * Whether the message must be dropped. Once this node has a cluster, a caller may belong to another one, whose log must
+ * not mix with this one. If the caller knows this node by another store, the node stops. It erases nothing, because
+ * clients may have written to both clusters.
+ */
+export function screensOut<Outcome>(driver: DriverHandle<Outcome>, from: NodeId, message: PeerMessage): boolean {
+  if (!driver.parts.roster.isCaller(from) || !driver.hasBegun) return false;
+  const standing = driver.identity?.standing;
+  // A node that is rejoining with an empty store has no cluster of its own.
+  if (!standing || standing.initialMembership.voters.length === 0) return false;
+  if (message.type !== 'identity') return true;
+  const answer = message.message;
+  if (answer.type !== 'storeVerdict' || answer.verdict !== 'replaced') return false;
+  const voters = votersOf(answer.membership);
+  if (voters.length > 1) driver.fail(secondCluster(from, voters));
+  return true;
+}
+
+const secondCluster = (caller: NodeId, voters: readonly NodeId[]): LogStoreError =>
+  new LogStoreError(
+    'foreign',
+    `this store holds a second cluster: ${caller} knows this node by another store, in a cluster of ${voters.join(', ')}. ` +
+      'To rejoin that cluster, start this node on an empty store. If that cluster is obsolete, stop its nodes',
+  );

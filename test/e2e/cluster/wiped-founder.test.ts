@@ -1,0 +1,67 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { callNode } from '../../../apps/server/src/test-support/http-call.js';
+import { callCli } from '../../support/in-process-cli.js';
+import { ServerCluster } from '../../support/server-cluster.js';
+import { waitFor } from '../../support/wait-for.js';
+
+const JOINERS = ['n2', 'n3'];
+
+// A node on the memory store loses it with each restart.
+describe('a node that created its cluster alone, and whose settings name no other', () => {
+  let cluster: ServerCluster;
+  const latchkey = (id: string, ...words: string[]) => callCli([cluster.url(id)], words);
+  const ready = (id: string): Promise<true> =>
+    waitFor(`${id} to be ready`, async () => (await fetch(`${cluster.url(id)}/readyz`)).ok || null);
+  const allVote = (): Promise<true> =>
+    waitFor('three voters', async () => {
+      const { body } = await callNode(cluster.url('n2'), 'GET', '/v1/members');
+      return JSON.stringify(body).match(/"role":"voter"/g)?.length === 3 || null;
+    });
+
+  beforeAll(async () => {
+    cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+  });
+  afterAll(() => cluster[Symbol.asyncDispose]());
+
+  it('is not stopped by a node with another secret, or by one that waits to be added', async () => {
+    for (const id of JOINERS) await cluster.addNode(id, ['n1']);
+    await cluster.kill('n1');
+    cluster.startNode('n2');
+    cluster.startNode('n3', { settings: { LATCHKEY_PEER_SECRET: 'the secret of a stranger' } });
+    cluster.startNode('n1');
+    await waitFor('the refusal', async () => cluster.output('n1').includes('has a different secret') || null);
+    await ready('n1');
+    await cluster.kill('n3');
+    cluster.startNode('n3');
+    for (const id of JOINERS) {
+      expect(await latchkey('n1', 'member', 'add', id, cluster.peerUrl(id))).toMatchObject({ code: 0 });
+      await ready(id);
+      expect(await latchkey('n1', 'member', 'promote', id)).toMatchObject({ code: 0 });
+    }
+    expect(await latchkey('n1', 'kv', 'put', 'held', 'by a client')).toMatchObject({ code: 0 });
+  });
+
+  it('rejoins the grown cluster after losing its store', async () => {
+    await cluster.kill('n1');
+    cluster.forgetOutput();
+    cluster.startNode('n1');
+    await ready('n1');
+    expect((await latchkey('n1', 'kv', 'get', 'held')).stdout).toContain('by a client');
+    await allVote();
+  });
+
+  it('exits when a member gets through only after it has created a second cluster', async () => {
+    await cluster.settled();
+    for (const id of JOINERS) cluster.pauseNode(id);
+    await cluster.kill('n1');
+    cluster.startNode('n1');
+    await ready('n1');
+    await latchkey('n1', 'kv', 'put', 'held', 'twice');
+    for (const id of JOINERS) cluster.resumeNode(id);
+    expect(await cluster.ended('n1')).toBe(4);
+    expect(cluster.output('n1')).toMatch(/second cluster.*start this node on an empty store/);
+    cluster.startNode('n1');
+    await ready('n1');
+    expect((await latchkey('n1', 'kv', 'get', 'held')).stdout).toContain('by a client');
+  });
+});
