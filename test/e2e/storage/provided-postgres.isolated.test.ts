@@ -113,12 +113,31 @@ describe('addresses', () => {
     await expect(expectToWork(url)).rejects.toThrow(/offers no channel binding.*remove it/);
   });
 
+  it('logs in only as require_auth allows', async () => {
+    await expectToWork(urlWith('?require_auth=md5,scram-sha-256'));
+    await expectToWork(urlWith('?require_auth=!password,!none'));
+    for (const methods of ['md5', 'none', '!scram-sha-256'])
+      await expect(expectToWork(urlWith(`?require_auth=${methods}`))).rejects.toThrow(/scram-sha-256.*pg_hba\.conf/);
+  });
+
+  it.each([
+    ['PGREQUIREAUTH', 'md5', 'does not meet require_auth'],
+    ['PGREQUIRESSL', '1', 'turn TLS on'],
+    ['PGSSLROOTCERT', 'system', 'turn TLS on'],
+    ['PGSSLMODE', 'required', 'PGSSLMODE that a node cannot honour'],
+  ])('makes no connection that is weaker than %s=%s', async (name, value, message) => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv(name, value);
+    await expect(expectToWork(urlWith(''))).rejects.toThrow(message);
+  });
+
   it('says that a password is missing', async () => {
     await expect(expectToWork(`postgres://lk@127.0.0.1:${port}/${database}`)).rejects.toThrow('needs a password');
   });
 
   it('connects to a server without TLS only if sslmode allows that', async () => {
     await expectToWork(urlWith('?sslmode=prefer'));
+    await expect(expectToWork(urlWith('?requiressl=1'))).rejects.toThrow('turn TLS on');
     await expect(expectToWork(urlWith('?sslmode=require'))).rejects.toThrow('sslmode=disable');
   });
 });
@@ -144,6 +163,11 @@ describe('pgbouncer', { tags: ['pgbouncer'] }, () => {
     await waitFor('pgbouncer', () => queryOnce(url, 'SELECT 1'));
     return url;
   }
+
+  it('is refused if it asks for no password, and require_auth wants one', async () => {
+    const url = `${await startPooler('session')}?require_auth=scram-sha-256`;
+    await expect(expectToWork(url)).rejects.toThrow('none, does not meet require_auth');
+  });
 
   it('works in session mode', async () => expectToWork(await startPooler('session')));
 
@@ -190,18 +214,25 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     await expect(expectToWork(urlWith(`?sslrootcert=${folder}/none`))).rejects.toThrow('cannot read sslrootcert');
   });
 
-  it('trusts the file in PGSSLROOTCERT, and says so if it works only without', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    onTestFinished(() => void (warn.mockRestore(), vi.unstubAllEnvs()));
+  it('trusts the file in PGSSLROOTCERT, and never connects without it', async () => {
+    onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv('PGSSLROOTCERT', certificate);
     await expectToWork(urlWith('?sslmode=verify-full&host=localhost'));
     await expectToWork(urlWith('?sslmode=verify-ca'));
     await expect(expectToWork(urlWith('?sslmode=verify-full'))).rejects.toThrow('verify-ca');
-    expect(warn).not.toHaveBeenCalled();
     vi.stubEnv('PGSSLROOTCERT', join(folder, 'none'));
     await expect(expectToWork(urlWith('?sslmode=verify-ca'))).rejects.toThrow('cannot read sslrootcert');
-    await expectToWork(urlWith('?sslmode=prefer'));
-    expect(warn.mock.calls).toEqual([[expect.stringMatching(/^PGSSLROOTCERT ignored/), 'LatchkeyWarning']]);
+    await expect(expectToWork(urlWith('?sslmode=prefer'))).rejects.toThrow('cannot read sslrootcert');
+    await expect(expectToWork(urlWith('?sslmode=prefer&sslrootcert=system'))).rejects.toThrow('not trusted');
+  });
+
+  it('refuses a TLS version below ssl_min_protocol_version', async () => {
+    await queryOnce(`${adminUrl}?sslmode=no-verify`, "ALTER SYSTEM SET ssl_max_protocol_version = 'TLSv1.2'");
+    await queryOnce(`${adminUrl}?sslmode=no-verify`, 'SELECT pg_reload_conf()');
+    await expect
+      .poll(() => expectToWork(urlWith('?ssl_min_protocol_version=TLSv1.3')).then(String, String))
+      .toMatch(/protocol version/);
+    await expectToWork(urlWith('?requiressl=1&ssl_min_protocol_version=TLSv1.2'));
   });
 
   it('binds the login to the channel, and refuses a proxy that ends TLS', async () => {
@@ -238,5 +269,37 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     await expectToWork(urlWith(`?sslmode=verify-ca&sslrootcert=${certificate}`));
     await expectToWork(urlWith('?sslmode=no-verify'));
     await expectToWork(urlWith('?sslmode=prefer'));
+  });
+});
+
+describe('a certificate from a private CA', { tags: ['openssl'] }, () => {
+  const openssl = (words: string): unknown => execFileSync('openssl', words.split(' '), { cwd: folder, stdio: 'pipe' });
+
+  it('is refused once sslcrl revokes it', async () => {
+    for (const name of ['other', 'ca'])
+      openssl(`req -x509 -newkey rsa:2048 -nodes -subj /CN=${name} -keyout ${name}.key -out ${name}.crt`);
+    openssl('req -new -key server.key -subj /CN=localhost -out server.csr');
+    openssl('x509 -req -in server.csr -CA ca.crt -CAkey ca.key -set_serial 1 -out server.crt');
+    await queryOnce(`${adminUrl}?sslmode=no-verify`, 'SELECT pg_reload_conf()');
+    const trusting = urlWith(`?host=localhost&sslrootcert=${folder}/ca.crt`);
+    await waitFor('the new certificate', () => expectToWork(trusting).then(() => true));
+
+    writeFileSync(join(folder, 'index'), '');
+    writeFileSync(join(folder, 'ca.cnf'), '[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\n');
+    const authority = (name: string): string => `ca -config ca.cnf -cert ${name}.crt -keyfile ${name}.key`;
+    const publish = (...names: string[]): void =>
+      writeFileSync(
+        join(folder, 'crl'),
+        names.map((name) => openssl(`${authority(name)} -gencrl -crldays 1`)).join(''),
+      );
+    const url = `${trusting}&sslcrl=${folder}/crl`;
+    await expect(expectToWork(url)).rejects.toThrow('cannot read sslcrl');
+    publish('other');
+    await expect(expectToWork(url)).rejects.toThrow('a current list from each authority');
+    publish('other', 'ca');
+    await expectToWork(url);
+    openssl(`${authority('ca')} -revoke server.crt`);
+    publish('other', 'ca');
+    await expect(expectToWork(url)).rejects.toThrow(/revoked.*new TLS certificate/);
   });
 });

@@ -110,10 +110,9 @@ export class StoreConnection {
     options: OpenOptions = {},
   ): Promise<StoreConnection> {
     const session = { ...options, applicationName, maxIdleInTransactionMs };
-    const warn = (message: string): void => warnOnce(url, message);
-    for (const message of ignoredParameters(url, process.env, Object.keys(SESSION_SETTINGS))) warn(message);
+    for (const message of ignoredParameters(url, process.env, Object.keys(SESSION_SETTINGS))) warnOnce(url, message);
     return logIn(url, (parameters) =>
-      connectAsAddressed(parameters, (config) => StoreConnection.connect(url, config, session), warn),
+      connectAsAddressed(parameters, (config) => StoreConnection.connect(url, config, session)),
     );
   }
 

@@ -1,5 +1,5 @@
 import { parseConnectionString, queryOf, type ConnectionParameters } from './connection-string.js';
-import { SSL_MODES, USED_PARAMETERS } from './client-config.js';
+import { USED_PARAMETERS } from './client-config.js';
 
 type Variables = Readonly<Partial<Record<string, string>>>;
 
@@ -13,26 +13,13 @@ type Unused = {
 
 const UNUSED: ReadonlyMap<string, Unused> = new Map(
   Object.entries({
-    channel_binding: {
-      variable: 'PGCHANNELBINDING',
-      met: ['disable', 'prefer', 'require'],
-      advice: 'use require or disable',
-    },
     connect_timeout: { variable: 'PGCONNECT_TIMEOUT', met: ['10'], advice: 'a node waits for 10 s' },
-    gssencmode: { variable: 'PGGSSENCMODE', met: ['disable', 'prefer'] },
     keepalives: { met: ['1'] },
     load_balance_hosts: { variable: 'PGLOADBALANCEHOSTS', met: ['disable'] },
     passfile: { advice: 'set PGPASSFILE instead' },
-    require_auth: { variable: 'PGREQUIREAUTH' },
-    requirepeer: { variable: 'PGREQUIREPEER' },
-    requiressl: { variable: 'PGREQUIRESSL', met: ['0'], advice: 'use sslmode' },
     service: { variable: 'PGSERVICE', advice: 'pg_service.conf is not read' },
     ssl_max_protocol_version: { variable: 'PGSSLMAXPROTOCOLVERSION', met: ['TLSv1.3'] },
-    ssl_min_protocol_version: { variable: 'PGSSLMINPROTOCOLVERSION', met: ['TLSv1', 'TLSv1.1', 'TLSv1.2'] },
-    sslcertmode: { variable: 'PGSSLCERTMODE', met: ['allow'] },
     sslcompression: { met: ['0'] },
-    sslcrl: { variable: 'PGSSLCRL' },
-    sslcrldir: { variable: 'PGSSLCRLDIR' },
     sslsni: { variable: 'PGSSLSNI', met: ['1'] },
     target_session_attrs: { variable: 'PGTARGETSESSIONATTRS', met: ['any', 'read-write', 'primary'] },
     // Prisma's.
@@ -71,12 +58,11 @@ function unusedParameters(parameters: ConnectionParameters): string[] {
 }
 
 function unusedVariables(parameters: ConnectionParameters, variables: Variables): string[] {
-  const { PGSSLMODE: mode = '', PGHOSTADDR: address = '' } = variables;
+  const { PGHOSTADDR: address = '' } = variables;
   const messages = [...UNUSED].flatMap(([name, { variable = '', met = [], advice }]) => {
     const value = variables[variable] ?? '';
     return value === '' || met.includes(value) || name in parameters ? [] : ignored(variable, advice);
   });
-  if (mode !== '' && !SSL_MODES.includes(mode)) messages.push(ignored('PGSSLMODE', `use ${SSL_MODES.join(', ')}`));
   if (address !== '') messages.push(ignored('PGHOSTADDR', 'put the address in the database URL'));
   return messages;
 }

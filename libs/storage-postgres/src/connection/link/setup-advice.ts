@@ -4,7 +4,6 @@ import { SCHEMA } from '../../schema-names.js';
 const NO_TLS = /The server does not support SSL connections/;
 const TLS_NOT_ADMITTED = /^28000 .*pg_hba\.conf.*SSL (encryption|on)/;
 
-const TLS_FAILURE = /^(\w*(CERT|SSL|TLS|UNABLE_TO)\w*|28000|08P01) |^ cannot read ssl/;
 /** What a server or a pooler responds to a login whose settings it does not accept. */
 const REFUSED_SETTING =
   /^(22\w+|42704|42601|42602|55P02|0A000) |^42501 permission denied to set|^08P01 unsupported (startup parameter|options)/;
@@ -15,7 +14,7 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
   [
     /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_(VERIFY_LEAF|GET_ISSUER))/,
     "the server's TLS certificate is not trusted: add sslrootcert=<file with that certificate or its CA> to the " +
-      'database URL, or use sslmode=no-verify to encrypt without verifying the server',
+      'database URL (it overrides PGSSLROOTCERT), or use sslmode=no-verify to encrypt without verifying the server',
   ],
   [/^ERR_TLS_CERT_ALTNAME_INVALID/, 'use a host name from the TLS certificate, or sslmode=verify-ca with sslrootcert'],
   [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)/, "renew the server's TLS certificate, or check this machine's clock"],
@@ -26,6 +25,12 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
     'channel_binding=require needs TLS up to the server, and a SCRAM password. Otherwise remove it from the database ' +
       'URL and PGCHANNELBINDING, and use sslmode=verify-full',
   ],
+  [
+    /does not meet require_auth/,
+    'change the method in pg_hba.conf, or require_auth in the database URL or PGREQUIREAUTH',
+  ],
+  [/^CERT_REVOKED/, 'give the server a new TLS certificate'],
+  [/^(UNABLE_TO_GET_CRL|CRL_)/, "sslcrl or PGSSLCRL needs a current list from each authority in the server's chain"],
   [/client password must be a/, 'the server needs a password: put it in the database URL, PGPASSWORD or ~/.pgpass'],
   [/^ENOENT connect/, 'no server has a socket there: compare host and port with unix_socket_directories and port'],
   [/^3D000/, 'create it with CREATE DATABASE; each node needs its own'],
@@ -48,10 +53,6 @@ export function isRefusedSetting(error: Error): boolean {
   const isAtLogin = ('severity' in error && error.severity === 'FATAL') || textOf(error).startsWith('08P01');
   return isAtLogin && REFUSED_SETTING.test(textOf(error));
 }
-
-/** Whether a certificate, a key or their files may be the cause. */
-export const isTlsFailure = (error: unknown): error is Error =>
-  error instanceof Error && TLS_FAILURE.test(textOf(error));
 
 const textOf = (error: Error): string => `${'code' in error ? String(error.code) : ''} ${error.message}`;
 
