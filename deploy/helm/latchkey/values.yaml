@@ -45,7 +45,8 @@ auth:
 tls:
   # For both clients and peers.
   enabled: true
-  # One Secret per node, in pod order, each with tls.crt, tls.key and ca.crt. Generated if empty.
+  # One Secret per node, in pod order, each with tls.crt, tls.key and ca.crt. If empty, `helm install` generates them,
+  # and `helm template` fails.
   existingSecrets: []
   # Generated certificates only. Each `helm upgrade` renews them.
   validityDays: 365

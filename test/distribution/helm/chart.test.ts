@@ -35,6 +35,12 @@ it('generates no keys under helm template, and opens the port only if told to', 
   ]);
 });
 
+it('generates no CA under helm template, and is the same each time with certificates of its own', async () => {
+  await expect(render()).rejects.toThrow(/new CA.*set tls\.existingSecrets/);
+  const values = { tls: { existingSecrets: ['a', 'b', 'c'] } };
+  expect(await render(values)).toEqual(await render(values));
+});
+
 it('deploys the version of the package', () => {
   const { version } = JSON.parse(readSource('package.json'));
   expect(parse(readSource('deploy/helm/latchkey/Chart.yaml'))).toMatchObject({ version, appVersion: version });
@@ -106,7 +112,7 @@ describe('values', () => {
   });
 
   it('add names to the certificates', async () => {
-    const release = await render({
+    const release = await renderInstall({
       replicas: 1,
       tls: { extraDnsNames: ['a.example'], extraIpAddresses: ['192.0.2.1'] },
     });

@@ -8,6 +8,10 @@
 {{- if lookup "v1" "Secret" $namespace (printf "%s-0-tls" $name) }}
 {{- fail (printf "the Secret %s-ca is missing, and clients would not trust a new CA; restore it, or delete the Secret %s-0-tls too" $name $name) }}
 {{- end }}
+{{- /* Even an empty list is found, unless Helm cannot ask the cluster. */}}
+{{- if not (lookup "v1" "Secret" $namespace "") }}
+{{- fail "without access to the cluster, as in helm template or Argo CD, each render would make a new CA, which clients and running nodes do not trust; set tls.existingSecrets, or pass --dry-run=server" }}
+{{- end }}
 {{- $ca = genCA (printf "%s CA" $name) 3650 }}
 {{- end }}
 # No pod mounts this Secret.
