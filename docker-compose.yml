@@ -38,6 +38,7 @@ x-node-settings: &node-settings
   LATCHKEY_CLIENT_HOST: 0.0.0.0
   # The ports are published on 127.0.0.1 only. Set LATCHKEY_BOOTSTRAP_TOKEN before you publish them further.
   LATCHKEY_AUTH: 'off'
+  LATCHKEY_BOOTSTRAP_TOKEN: ${LATCHKEY_BOOTSTRAP_TOKEN:-}
   LATCHKEY_CLIENT_PORT: '7301'
   LATCHKEY_PEER_HOST: 0.0.0.0
   LATCHKEY_PEER_PORT: '7401'
