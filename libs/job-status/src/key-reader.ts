@@ -18,6 +18,7 @@ type Page = { readonly revision: number; readonly records: readonly KeyRecord[];
 export type RangeReader = (range: Range & { readonly limit: number }) => Promise<Page>;
 
 export const rangeOf = (prefix: string): Range => ({ from: prefix, to: `${prefix}\u{10FFFF}` });
+export const rangeAt = (key: string): Range => ({ from: key, to: `${key}!` });
 
 /** The code of an error of the SDK, or of an HTTP response. */
 export const codeOf = (error: unknown): unknown => (Object(error).body ?? Object(error)).code;
@@ -59,9 +60,10 @@ export const listOf = <Item>(value: readonly Item[] | undefined): readonly Item[
 
 /** The parts of `root` that the caller may read, because a node refuses a range that is only partly granted. */
 export function readablePrefixes({ enabled, admin, grants = [] }: AuthInfo, root: string): readonly string[] {
-  const stems = grants.flatMap((grant) =>
-    grant.permission === 'read' && grant.resource === 'key' ? grant.name.replace(/\*$/, '') : [],
-  );
+  const stems = grants.flatMap((grant) => {
+    if (grant.permission !== 'read' || !grant.resource.startsWith('key')) return [];
+    return grant.resource === 'key' || /[*/]$/.test(grant.name) ? grant.name.replace(/\*$/, '') : `${grant.name}/`;
+  });
   if (!enabled || admin === true || stems.some((stem) => root.startsWith(stem))) return [root];
   const inside = [...new Set(stems.filter((stem) => stem.startsWith(root)))].sort();
   return inside.filter((stem) => !inside.some((other) => other !== stem && stem.startsWith(other)));

@@ -43,6 +43,8 @@ export const needsOfCommand = (command: Command): readonly Need[] => definitionO
 /** The cluster version from which a command may be proposed. */
 export function versionOfCommand(command: Command): Behaviour {
   if (command.type === 'schemaChecked' && isChangeCommand(command.command)) return versionOfCommand(command.command);
+  if (command.type === 'authRole' && command.grants.some(({ resource }) => resource === 'key-tree'))
+    return BEHAVIOURS.release2;
   if (command.type === 'authRole' && command.grants.some(({ permission }) => permission === 'plan'))
     return BEHAVIOURS.plans;
   if (command.type === 'lockEnter' && command.names.length > FIRST_MAX_LOCK_NAMES) return BEHAVIOURS.timedLocks;

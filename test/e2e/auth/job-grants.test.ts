@@ -117,6 +117,46 @@ it("the command names the token's role, and covers no records of a job with a lo
   await expect(client.kv.get('latchkey-jobs/report-2/run')).rejects.toThrow(PermissionDeniedError);
 });
 
+it('the grant of a job or a run covers no key of one with a longer name', async () => {
+  const { token } = await cluster.issue('exact', []);
+  for (const words of ['job daily', 'once setup']) await admin('role', 'grant', 'exact', ...words.split(' '));
+  await using client = await connect({ endpoints: [cluster.url], token });
+  for (const key of ['cron/daily2', 'cron/daily-b', 'once/setup2', 'once/setup b']) {
+    await expect(client.kv.get(key)).rejects.toThrow(PermissionDeniedError);
+    await expect(client.kv.put(key, '')).rejects.toThrow(PermissionDeniedError);
+  }
+  await expect(client.kv.put('cron/daily b', '')).rejects.toThrow(PermissionDeniedError);
+  for (const name of ['setup', 'setup/v2']) await client.runOnce(name, () => undefined);
+  const job = await client.cron('daily', YEARLY, String);
+  const jobs = (...words: string[]) =>
+    run(['--json', 'jobs', ...words], { LATCHKEY_ENDPOINTS: cluster.url, LATCHKEY_TOKEN: token });
+  expect(await jobs('daily', '--run')).toMatchObject({ code: 0 });
+  const listed = async (...words: string[]) => JSON.parse((await jobs(...words)).stdout).jobs;
+  const expected = [{ name: 'daily', lastRun: { outcome: 'succeeded' } }];
+  expect([await listed(), await listed('daily')]).toMatchObject([expected, expected]);
+  await job.stop();
+});
+
+it('a shorthand that was stored as a prefix keeps its meaning until it is revoked', async () => {
+  const { token } = await cluster.issue('stored', [
+    { permission: 'lock', resource: 'lock', name: 'once/old' },
+    { permission: 'read', resource: 'key', name: 'once/old' },
+    { permission: 'write', resource: 'key', name: 'once/old' },
+  ]);
+  await using client = await connect({ endpoints: [cluster.url], token });
+  await client.kv.put('once/old2', '');
+  expect(JSON.parse((await admin('--json', 'role', 'revoke', 'stored', 'once', 'old')).stdout).grants).toEqual([]);
+});
+
+it('a cluster that is held back stores no grant that the previous release cannot read', async () => {
+  await using old = await SecuredCluster.start({ size: 1, settings: { LATCHKEY_MAX_CLUSTER_VERSION: '9' } });
+  await old.issue('early', []);
+  const grant = (name: string) =>
+    run(['role', 'grant', 'early', 'job', name], { LATCHKEY_ENDPOINTS: old.url, LATCHKEY_TOKEN: old.adminToken });
+  expect((await grant('report')).stderr).toMatch(/needs cluster version 10.*job 'report\*'/);
+  expect(await grant('report*')).toMatchObject({ code: 0 });
+});
+
 it('a shorthand takes one name or pattern', async () => {
   await cluster.issue('names', []);
   const grant = (words: string) => admin('role', 'grant', 'names', ...words.split(' '));

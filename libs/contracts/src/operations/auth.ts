@@ -1,11 +1,11 @@
 // Tokens, roles and certificate subjects are managed over HTTP only, by the node service's `AuthAdministration`.
 
 export const GRANT_PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'plan', 'admin'] as const;
-export const GRANT_RESOURCES = ['key', 'config', 'lock', 'election'] as const;
+export const GRANT_RESOURCES = ['key', 'config', 'lock', 'election', 'key-tree'] as const;
 
 /**
- * For `key`, `name` is a prefix; it never reaches `config/`, `locks/` or `elections/`. Otherwise it is a namespace, or a lock or election
- * name together with the names below it (`name/…`). A final `*` matches any ending.
+ * For `key`, `name` is a prefix; it never reaches `config/`, `locks/` or `elections/`. Otherwise it is a namespace, or the name of a lock, an election
+ * or (for `key-tree`) a key, together with the names below it (`name/…`). A final `*` matches any ending.
  */
 export type Grant =
   | { readonly permission: 'admin' }

@@ -20,6 +20,7 @@ const ROLE_NAME = new RegExp(`^\\w[\\w.:@-]{0,${MAX_ROLE_NAME_CHARACTERS - 1}}$`
 const GRANT_FIELDS = new Set(['permission', 'resource', 'name']);
 const PERMISSIONS_BY_RESOURCE: Readonly<Record<string, readonly string[]>> = {
   key: ['read', 'write'],
+  'key-tree': ['read', 'write'],
   config: ['read', 'write', 'reveal', 'plan'],
   lock: ['read', 'write', 'lock'],
   election: ['read', 'write', 'lock'],
@@ -92,7 +93,7 @@ function checkGrantName(name: unknown, field: string, resource: string): void {
   if (name === '') refuse(field, 'must not be empty; use * for all');
   if (name.slice(0, -1).includes('*')) refuse(field, 'may contain * only at its end');
   if (resource === 'config' && name.includes('/')) refuse(field, 'must be a namespace, without a slash');
-  if (resource === 'key' && /^(config|locks|elections)\//.test(name))
+  if (resource.startsWith('key') && /^(config|locks|elections)\//.test(name))
     refuse(
       field,
       'a key grant does not reach config/, locks/ or elections/; use the resource config, lock or election',

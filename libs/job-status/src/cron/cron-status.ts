@@ -1,5 +1,5 @@
-import { STALLED_LABEL, type InstanceInfo } from '@latchkey/contracts';
-import { despiteCompaction, rangeOf, readAll, type KeyRecord, type RangeReader } from '../key-reader.js';
+import { CronKeys, STALLED_LABEL, type InstanceInfo } from '@latchkey/contracts';
+import { despiteCompaction, rangeAt, rangeOf, readAll, type KeyRecord, type RangeReader } from '../key-reader.js';
 import { factsOf, type JobFacts } from './job-facts.js';
 import { problemsOf, type JobProblem } from './job-problems.js';
 import { isJob, jobOf, nullIfDenied, readLiveness, viewOf, type JobView } from './job-view.js';
@@ -43,8 +43,14 @@ async function readJobsOnce(
     }
   }
   const jobs: JobStatus[] = [];
-  for (const name of [...byJob.keys()].sort()) {
-    const view = viewOf(name, byJob.get(name) ?? [], at?.revision ?? 0);
+  for (const name of only === undefined ? [...byJob.keys()].sort() : [only]) {
+    const { claim } = new CronKeys(name);
+    // The grant of one job covers its claim, but not as a prefix.
+    const own = prefixes.some((prefix) => claim.startsWith(prefix))
+      ? null
+      : await readAll(source.read, { ...rangeAt(claim), ...at }).catch(only === undefined ? nullIfDenied : undefined);
+    const records = [...(own?.records.filter(({ key }) => key === claim) ?? []), ...(byJob.get(name) ?? [])];
+    const view = viewOf(name, records, (at ?? own)?.revision ?? 0);
     if (isJob(view)) jobs.push(await readJobStatus(source, view, nowMs));
   }
   return jobs;

@@ -1,7 +1,7 @@
 import { CRON_CLAIMS, CRON_RECORDS, CronKeys, isSameSchedule } from '@latchkey/contracts';
 import type { CronJobRecord, CronReplicaRecord, CronRequestRecord, CronRunRecord } from '@latchkey/contracts';
 import type { CronSchedule, KnownSchedule, Requester } from '@latchkey/contracts';
-import { codeOf, jsonIn, listOf, rangeOf, readAll, readHolders } from '../key-reader.js';
+import { codeOf, jsonIn, listOf, rangeAt, rangeOf, readAll, readHolders } from '../key-reader.js';
 import type { KeyRecord, RangeReader } from '../key-reader.js';
 import type { JobSummary } from './job-events.js';
 
@@ -94,13 +94,12 @@ export const hasSchedule = (schedules: readonly CronSchedule[], wanted: CronSche
 
 export async function readJobView(read: RangeReader, name: string): Promise<JobView> {
   const { claim, job, run, extra, released, pause, request, summary, history, ...keys } = new CronKeys(name);
-  const only = (key: string): Record<'from' | 'to', string> => ({ from: key, to: `${key}!` });
-  const { records, revision } = await readAll(read, only(claim));
+  const { records, revision } = await readAll(read, rangeAt(claim));
   const folder = await read({ ...rangeOf(keys.records), revision, limit: FOLDER_PAGE_SIZE });
   if (!folder.more) return viewOf(name, [...records, ...folder.records], revision);
   // The folder of the job `sync` also holds the records of every job `sync/<tenant>`.
   const ranges = [
-    ...[job, run, extra, released, pause, request, summary, history].map(only),
+    ...[job, run, extra, released, pause, request, summary, history].map(rangeAt),
     rangeOf(keys.replicas),
     { ...rangeOf(keys.checkpoints), keysOnly: true },
   ];

@@ -1,6 +1,6 @@
 /** Logs and rows store indexes into these four lists, so never reorder them. */
 export const PERMISSIONS = ['read', 'write', 'lock', 'reveal', 'admin', 'plan'] as const;
-export const RESOURCES = ['key', 'config', 'lock', 'election'] as const;
+export const RESOURCES = ['key', 'config', 'lock', 'election', 'key-tree'] as const;
 export const ROLE_STEPS = ['create', 'set', 'grant', 'revoke', 'delete'] as const;
 /** `bootstrap` and `recover` come from a node's settings, and work once per token. */
 export const ISSUE_REASONS = ['create', 'enable', 'bootstrap', 'recover'] as const;

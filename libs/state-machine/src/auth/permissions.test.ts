@@ -11,7 +11,9 @@ const WANTED = ['read', 'write', 'lock', 'reveal', 'plan'] as const;
 /** Sorted. It has each key at which the grants below begin or end, so a range is covered if its keys here are. */
 const KEYS = ['', ...Object.values(SPACES)]
   .flatMap((space) =>
-    ['', 'a', 'a/', 'a/x', 'a0', 'ab', 'ab/', 'ab0', 'ac', 'b', 'b/', 'b0', 'c'].map((key) => space + key),
+    ['', 'a', 'a\0', 'a/', 'a/x', 'a0', 'ab', 'ab\0', 'ab/', 'ab0', 'ac', 'b', 'b\0', 'b/', 'b0', 'c'].map(
+      (key) => space + key,
+    ),
   )
   .concat('config0', 'elections0', 'locks0', 'z')
   .sort();
@@ -22,9 +24,11 @@ function allows(grants: readonly StoredGrant[], wanted: RangePermission, key: st
     const shows = permission === 'reveal' || permission === 'plan' || resource === 'lock' || resource === 'election';
     if (permission !== wanted && !(wanted === 'read' && shows)) return false;
     const stem = name.replace('*', '');
-    if (resource === 'key')
-      return key.startsWith(stem) && !Object.values(SPACES).some((space) => key.startsWith(space));
-    return key.startsWith(SPACES[resource] + (/[*/]$/.test(name) ? stem : `${name}/`));
+    const below = /[*/]$/.test(name) ? stem : `${name}/`;
+    const isPlain = !Object.values(SPACES).some((space) => key.startsWith(space));
+    if (resource === 'key') return isPlain && key.startsWith(stem);
+    if (resource === 'key-tree') return isPlain && (key === stem || key.startsWith(below));
+    return key.startsWith(SPACES[resource] + below);
   });
 }
 
@@ -60,7 +64,9 @@ it('covers a range exactly if the grants allow every key that it can have', asyn
 });
 
 it('covers all keys only for an administrator, or by a grant on each kind of resource', () => {
-  const all = RESOURCES.map((resource) => ({ permission: 'read', resource, name: '*' }) as const);
+  const all = RESOURCES.filter((each) => each !== 'key-tree').map(
+    (resource) => ({ permission: 'read', resource, name: '*' }) as const,
+  );
   const admin = { permission: 'admin', resource: 'key', name: 'a' } as const;
   const covers = (grants: readonly StoredGrant[]): boolean =>
     new Permissions(grants).covers('read', { start: '', end: null });

@@ -64,12 +64,19 @@ function gives({ permission, resource }: StoredGrant, wanted: RangePermission): 
   );
 }
 
-export function rangesOf({ resource, name }: StoredGrant): readonly KeyRange[] {
+export function rangesOf({ permission, resource, name }: StoredGrant): readonly KeyRange[] {
   const isOpen = name.endsWith('*');
   const stem = isOpen ? name.slice(0, -1) : name;
-  if (resource === 'key') return PLAIN_KEYS.flatMap((plain) => intersection(plain, prefixRange(stem)) ?? []);
-  return [prefixRange(`${SPACES[resource]}${stem}${isOpen || stem.endsWith('/') ? '' : '/'}`)];
+  const below = isOpen || stem.endsWith('/') ? stem : `${stem}/`;
+  if (resource === 'key') return plainPartsOf(prefixRange(stem));
+  if (resource !== 'key-tree') return [prefixRange(SPACES[resource] + below)];
+  // Clients read a job's last fire time as the range up to `<key>!`.
+  const isFireTime = permission === 'read' && stem.startsWith('cron/');
+  return [{ start: stem, end: stem + (isFireTime ? '!' : '\0') }, prefixRange(below)].flatMap(plainPartsOf);
 }
+
+const plainPartsOf = (range: KeyRange): readonly KeyRange[] =>
+  PLAIN_KEYS.flatMap((plain) => intersection(plain, range) ?? []);
 
 /** Sorted, with overlapping and adjacent ranges joined. */
 function merged(ranges: KeyRange[]): readonly KeyRange[] {

@@ -40,7 +40,8 @@ export function audienceFor(
   if (actor === null || actor.permissions.isAdmin) return null;
   const granted = actor.permissions.grants.filter(
     ({ permission, resource, name }) =>
-      permission !== 'write' && (resource === 'config' || (resource === 'key' && !name.startsWith(CRON_PREFIX))),
+      permission !== 'write' &&
+      (resource === 'config' || ((resource === 'key' || resource === 'key-tree') && !name.startsWith(CRON_PREFIX))),
   );
   const held = new Set([...prefixes, ...[...readers].flatMap((reader) => reader.prefixes)]);
   const audience = [...held]

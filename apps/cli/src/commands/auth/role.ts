@@ -1,12 +1,17 @@
 import { GRANT_PERMISSIONS, GRANT_RESOURCES, type Grant, type RoleInfo } from '@latchkey/contracts';
 import type { Command } from 'commander';
 import { usageError } from '../../cli-error.js';
+import { globalOptions } from '../../client/global-options.js';
+import { requestJson } from '../../client/http-client.js';
+import { ServiceError } from '../../client/service-error.js';
 import type { Output } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import { forceOption, requestAndPrint, type ForceFlag } from './auth-request.js';
-import { grantTexts, shorthandGrants, SHORTHANDS } from './shorthands.js';
+import { asHeld, grantTexts, isKeyTree, shorthandGrants, SHORTHANDS } from './shorthands.js';
 
 const PATH = '/v1/auth/roles';
+
+type RoleList = { readonly roles: readonly RoleInfo[] };
 
 export function addRoleCommands(program: Command, output: Output): void {
   const role = program
@@ -77,15 +82,28 @@ function addGrantChange(parent: Command, output: Output, verb: 'grant' | 'revoke
     )
     .action(async (role: string, permissions: string, resource?: string, name?: string) => {
       const kind = SHORTHANDS.find((each) => each === permissions);
-      const grants =
+      const given =
         kind !== undefined
           ? shorthandGrants(kind, resource, name)
           : permissions.split(',').map((permission) => parseGrant(permission.trim(), resource, name));
+      const isExact = kind !== undefined && given.some(isKeyTree);
+      const grants = isExact && verb === 'revoke' ? asHeld(given, await grantsOf(role, command)) : given;
       const path = `${rolePath(role)}/${verb}${command.opts<ForceFlag>().force ? '?force=true' : ''}`;
       await requestAndPrint<RoleInfo>(command, output, { method: 'POST', path, body: { grants } }, (changed) =>
         roleTable({ roles: [changed] }),
-      );
+      ).catch((error: unknown) => {
+        // A node of Latchkey 1.0 refuses the resource as unknown.
+        if (isExact && error instanceof ServiceError && /UPGRADE_REQUIRED|\.resource/.test(error.code + error.message))
+          error.message += `; before cluster version 10, only a prefix can be granted, as in ${kind} '${resource}*'`;
+        throw error;
+      });
     });
+}
+
+async function grantsOf(role: string, command: Command): Promise<readonly Grant[]> {
+  // The wire contract of the path.
+  const { roles } = (await requestJson(globalOptions(command), { method: 'GET', path: PATH })) as RoleList;
+  return roles.find(({ name }) => name === role)?.grants ?? [];
 }
 
 function parseGrant(text: string, resource: string | undefined, name: string | undefined): Grant {
@@ -113,7 +131,7 @@ function rolePath(name: string): string {
   return `${PATH}/${encodeURIComponent(name)}`;
 }
 
-function roleTable({ roles }: { readonly roles: readonly RoleInfo[] }): string {
+function roleTable({ roles }: RoleList): string {
   const rows = roles.flatMap(({ name, grants }) =>
     (grants.length === 0 ? ['-'] : grantTexts(grants)).map((grant) => ({ name, grant })),
   );

@@ -31,6 +31,19 @@ export function shorthandGrants(
   return allGrants(prefix);
 }
 
+export const isKeyTree = (grant: Grant): grant is Extract<Grant, { name: string }> & { resource: 'key-tree' } =>
+  grant.permission !== 'admin' && grant.resource === 'key-tree';
+
+/** The grants of a shorthand as the role holds them: Latchkey 1.0 stored a prefix in place of a `key-tree`. */
+export function asHeld(grants: readonly Grant[], held: readonly Grant[]): readonly Grant[] {
+  const heldTexts = new Set(held.map(grantText));
+  return grants.flatMap((grant) => {
+    const forms: readonly Grant[] = isKeyTree(grant) ? [grant, { ...grant, resource: 'key' }] : [grant];
+    const found = forms.filter((form) => heldTexts.has(grantText(form)));
+    return found.length > 0 ? found : [grant];
+  });
+}
+
 /** The grants as they were given: those that make up a whole shorthand are replaced by it, where the first of them stood. */
 export function grantTexts(grants: readonly Grant[]): readonly string[] {
   const shown = new Map(grants.map((grant) => [grantText(grant), grantText(grant)]));
@@ -61,12 +74,13 @@ function jobGrants(kind: JobKind, name: string): readonly Grant[] {
   const { lock, key, records } = jobResources(kind, name);
   return [
     { permission: 'lock', resource: 'lock', name: lock },
-    ...keyGrants(key),
+    // As a prefix, `cron/report` would also cover the key of the job `report2`.
+    ...keyGrants(key, /[*/]$/.test(key) ? 'key' : 'key-tree'),
     ...(records === undefined ? [] : keyGrants(records)),
   ];
 }
 
-const keyGrants = (name: string): readonly Grant[] => [
-  { permission: 'read', resource: 'key', name },
-  { permission: 'write', resource: 'key', name },
+const keyGrants = (name: string, resource: 'key' | 'key-tree' = 'key'): readonly Grant[] => [
+  { permission: 'read', resource, name },
+  { permission: 'write', resource, name },
 ];

@@ -66,12 +66,12 @@ export async function listJobs(
 }
 
 /** A role from before 0.5 may read only the claim. */
-async function prefixesOf({ kv }: Latchkey, { claim, records }: CronKeys): Promise<readonly string[]> {
+async function prefixesOf({ kv }: Latchkey, { records }: CronKeys): Promise<readonly string[]> {
   try {
     await kv.get(records);
-    return [claim, records];
+    return [records];
   } catch (error) {
-    if (error instanceof PermissionDeniedError) return [claim];
+    if (error instanceof PermissionDeniedError) return [];
     throw error;
   }
 }

@@ -129,7 +129,7 @@ function rethrow(error: unknown, name: string, control: Control): never {
   if (!(error instanceof PermissionDeniedError)) throw error;
   const { claim, records } = new CronKeys(name);
   if (control === 'history')
-    error.message += `; --history needs the grants "read key ${claim}" and "read key ${records}"`;
+    error.message += `; --history needs the grants "read key-tree ${claim}" and "read key ${records}"`;
   else addGrantCommands(error, [{ kind: 'job', name }]);
   throw error;
 }

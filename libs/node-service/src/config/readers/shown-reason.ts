@@ -24,9 +24,9 @@ export function shownReason(
   const covers = (grants: Audience): boolean => needsOfAudience(grants, mayQuoteSecrets).every(may);
   if (covers(audience)) return textOfBytes(reason);
   const lacking = audience?.filter((grant) => !covers([grant])) ?? [];
-  if (lacking.length === 0 || !lacking.every(({ resource, name }) => resource === 'key' && JOB_KEYS.test(name)))
+  if (lacking.length === 0 || !lacking.every(({ resource, name }) => resource.startsWith('key') && JOB_KEYS.test(name)))
     return HIDDEN_REASON;
-  const grants = new Set(lacking.map(({ name }) => `"read key ${textOfBytes(name)}"`));
+  const grants = new Set(lacking.map(({ resource, name }) => `"read ${resource} ${textOfBytes(name)}"`));
   const more = grants.size > MAX_NAMED_GRANTS ? ' and more' : '';
   return `(hidden: your token lacks ${[...grants].slice(0, MAX_NAMED_GRANTS).join(', ')}${more}, which the instance's has)`;
 }
