@@ -1,6 +1,7 @@
 import { Inject } from '@nestjs/common';
 import { ClientFactory } from './application/client-factory.js';
 import { LatchkeyRuntime } from './application/latchkey.runtime.js';
+import { intercepted } from './intercepted.js';
 import { callHolding, lockParameters, type HeldLock } from './locks/current-lock.js';
 
 /** The property that holds the runtime. Nest quotes the symbol's description when the module is missing. */
@@ -20,7 +21,7 @@ export type Method = {
   readonly isOverride?: boolean;
 };
 
-type MethodCall = {
+export type MethodCall = {
   readonly runtime: LatchkeyRuntime;
   readonly instance: object;
   readonly args: readonly unknown[];
@@ -28,6 +29,7 @@ type MethodCall = {
   readonly proceed: (held: HeldLock, isCurrent?: () => boolean) => Promise<unknown>;
 };
 export type Around = (call: MethodCall) => Promise<unknown>;
+type Callable = (...args: unknown[]) => unknown;
 type Check = (runtime: LatchkeyRuntime) => void;
 
 export const labelOf = (target: object, key: string | symbol): string => `${target.constructor.name}.${String(key)}`;
@@ -55,7 +57,7 @@ export function wrapMethod(
   around: Around,
   check: Check = () => undefined,
 ): object {
-  const original = descriptor.value as (...args: unknown[]) => unknown;
+  const original = descriptor.value as Callable;
   if (!Reflect.hasMetadata(RUNTIME, target)) injectRuntime(target);
   Reflect.defineMetadata(RUNTIME, [...checksOf(target), check], target);
 
@@ -89,42 +91,40 @@ export function isOutermost(wrapper: object, target: object, key: string | symbo
   return method !== undefined;
 }
 
-/**
- * Has `wrap` called once for each override of the method that an application builds, because a decorator does not reach it.
- * An override that calls that method through `super` is left alone: it has chosen which part of its work the decorator covers.
- */
+/** Has `wrap` called once for each override of the method that an application builds, because a decorator does not reach it. */
 export function onOverride({ target, key }: Method, wrap: (override: Method) => void): void {
   const seen = new WeakSet<object>();
+  /** @param self the `this` of every call, because a property is often called without one */
+  const replace = (owner: object, method: object, self?: object): void => {
+    const descriptor = { value: method as Callable };
+    wrap({ target: owner, key, descriptor, isOverride: true });
+    const wrapper = descriptor.value;
+    if (wrapper === method) return;
+    const value = intercepted(method, (receiver, args) => wrapper.apply(self ?? receiver, args), wrapper);
+    originals.set(value, wrapper);
+    Object.defineProperty(owner, key, { value, configurable: true, writable: true });
+  };
   const visit = (prototype: object): void => {
     if (!target.isPrototypeOf(prototype) || seen.has(prototype)) return;
     seen.add(prototype);
     visit(Object.getPrototypeOf(prototype));
-    const descriptor = Object.getOwnPropertyDescriptor(prototype, key);
-    if (typeof descriptor?.value !== 'function' || callsSuper(descriptor.value, key)) return;
-    wrap({ target: prototype, key, descriptor, isOverride: true });
-    Object.defineProperty(prototype, key, descriptor);
+    const method: unknown = Object.getOwnPropertyDescriptor(prototype, key)?.value;
+    if (typeof method === 'function') replace(prototype, method);
   };
   const visitInstance = (instance: object): void => {
     const prototype: object = Object.getPrototypeOf(instance);
+    if (!target.isPrototypeOf(prototype) || seen.has(instance)) return;
+    seen.add(instance);
     visit(prototype);
+    const own: unknown = Reflect.get(instance, key);
+    const method: Callable | undefined = isMethod(prototype, key) ? Reflect.get(prototype, key) : undefined;
+    if (typeof own !== 'function' || own === method) return;
     // A constructor can bind the override before it is wrapped.
-    const [own, method]: (() => unknown)[] = [Reflect.get(instance, key), Reflect.get(prototype, key)];
-    if (method !== undefined && own?.name === `bound ${method.name}` && own.length === method.length)
+    if (method !== undefined && own.name === `bound ${method.name}` && own.length === method.length)
       Reflect.set(instance, key, method.bind(instance));
+    else replace(instance, own, instance);
   };
   Reflect.defineMetadata(OVERRIDES, [...visitorsOf(target), visitInstance], target);
-}
-
-/** `super.name`, `super[…]`, or the helper with the name in quotes that esbuild puts in their place for an older target. */
-const SUPER_MEMBER = /\bsuper\s*(?:\[|\.\s*([$\p{ID_Continue}]+))|__superGet\([^"]*"([^"]*)"/gu;
-/** Comments and texts, but not that helper's quoted name. If this takes code for one, the override gets the lock. */
-const NOT_CODE = /(__superGet\([^"]*"[^"]*")|\/\/.*|\/\*[^]*?\*\/|(['"`])(?:\\[^]|(?!\2)[^\\])*\2/g;
-
-function callsSuper(method: object, key: string | symbol): boolean {
-  const original = originals.get(method);
-  if (original !== undefined) return callsSuper(original, key);
-  const members = Function.prototype.toString.call(method).replace(NOT_CODE, '$1').matchAll(SUPER_MEMBER);
-  return Array.from(members).some(([, name, quoted]) => (name ?? quoted ?? key) === key);
 }
 
 const visitorsOf = (target: object): readonly ((instance: object) => void)[] =>
@@ -148,17 +148,17 @@ function adopt(instance: object, runtime: unknown): void {
 
 /** Gives an instance its runtime, because Nest injects no properties into the result of `useFactory` or `useValue`. */
 export function bindRuntime(instance: object, runtime: LatchkeyRuntime): void {
-  const checks = checksOf(instance);
-  if (checks.length > 0) adopt(instance, runtime);
-  for (const check of checks) check(runtime);
+  if (checksOf(instance).length > 0) adopt(instance, runtime);
+}
+
+/** @throws if a decorator of the instance cannot work in this application */
+export function checkDecorators(instance: object, runtime: LatchkeyRuntime): void {
+  for (const check of checksOf(instance)) check(runtime);
 }
 
 const checksOf = (target: object): readonly Check[] => Reflect.getMetadata(RUNTIME, target) ?? [];
 
-/**
- * Finds the runtime for a result of `useFactory` or `useValue` that is loaded lazily, or is called before the start, as
- * by the microservices of a hybrid application.
- */
+/** Finds the runtime for a result of `useFactory` or `useValue` that another provider calls while Nest is building that one. */
 function findRuntime(instance: object | undefined): unknown {
   if (instance === undefined) return undefined;
   const runtime = ClientFactory.providerBeside(instance, LatchkeyRuntime);

@@ -1,11 +1,11 @@
-import { runInThisContext } from 'node:vm';
-import { Controller, Get, Module, Scope } from '@nestjs/common';
-import { LazyModuleLoader } from '@nestjs/core';
+import { setImmediate } from 'node:timers/promises';
+import { Controller, Get, Module, Scope, type Provider } from '@nestjs/common';
+import { LazyModuleLoader, type ModuleRef } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { eventually } from '../../../../test/support/eventually.js';
-import { Latchkey, LockHeldError } from '../index.js';
-import { CurrentLock, LatchkeyModule, LeaderOnly, Locked, type HeldLock } from './index.js';
+import { Latchkey } from '../index.js';
+import { CurrentLock, currentLock, LatchkeyModule, LeaderOnly, Locked, type HeldLock } from './index.js';
 import { cluster, logged, startReplica, useReplicas } from './test-support/replicas.js';
 
 useReplicas();
@@ -36,27 +36,81 @@ const withOverride = (): typeof Orders =>
     }
   };
 
+const withProperty = (): typeof Orders =>
+  class extends Orders {
+    override pay = (_id: number, client: Latchkey): Promise<string[]> => heldLocks(client);
+  };
+
+/** As a decorator that binds a method leaves it. */
+function withGetter(): typeof Orders {
+  const subclass = class extends Orders {};
+  Object.defineProperty(subclass.prototype, 'pay', { get: () => (_id: number, client: Latchkey) => heldLocks(client) });
+  return subclass;
+}
+
 async function locksDuringCall(useClass: typeof Orders): Promise<string[]> {
   const app = await startReplica({ providers: [{ provide: Orders, useClass }] });
   return app.get(Orders).pay(1, app.get(Latchkey));
 }
 
 describe('an override of a @Locked method', () => {
-  it('takes its locks, however the provider is built', async () => {
-    const app = await startReplica({
-      providers: [
-        { provide: 'class', useClass: withOverride() },
-        { provide: 'child', useClass: class extends withOverride() {} },
-        { provide: 'request', useClass: withOverride(), scope: Scope.REQUEST },
-        { provide: 'factory', useFactory: () => new (withOverride())() },
-      ],
+  describe.each([
+    ['a method', withOverride],
+    ['a property', withProperty],
+    ['a getter', withGetter],
+  ])('that is %s', (_kind, subclass) => {
+    const providers = (): Provider[] => [
+      { provide: 'class', useClass: subclass() },
+      { provide: 'child', useClass: class extends subclass() {} },
+      { provide: 'request', useClass: subclass(), scope: Scope.REQUEST },
+      { provide: 'value', useValue: new (subclass())() },
+      { provide: 'factory', useFactory: () => new (subclass())() },
+      { provide: 'request factory', useFactory: async () => new (subclass())(), scope: Scope.REQUEST },
+      { provide: 'transient', useFactory: () => new (subclass())(), scope: Scope.TRANSIENT },
+      { provide: 'injected', useFactory: (orders: Orders) => ({ orders }), inject: ['transient'] },
+    ];
+
+    async function expectLocks(module: Pick<ModuleRef, 'resolve'>, client: Latchkey): Promise<void> {
+      for (const provider of providers()) {
+        const name: string = Object(provider).provide;
+        const built = await module.resolve(name);
+        expect([name, await (built.orders ?? built).pay(1, client)]).toEqual([name, ['orders/1', 'stock']]);
+      }
+      expect(logged).toEqual([]);
+    }
+
+    it('takes its locks, however the provider is built', async () => {
+      const app = await startReplica({ providers: providers() });
+      await expectLocks(app, app.get(Latchkey));
     });
-    @Module({ providers: [{ provide: 'lazy', useClass: withOverride() }] })
-    class LazyModule {}
-    const providers = [(await app.get(LazyModuleLoader).load(() => LazyModule)).get<Orders>('lazy')];
-    for (const name of ['class', 'child', 'request', 'factory']) providers.push(await app.resolve<Orders>(name));
-    for (const orders of providers) expect(await orders.pay(1, app.get(Latchkey))).toEqual(['orders/1', 'stock']);
-    expect(logged).toEqual([]);
+
+    it('takes them before the start, as in a hybrid application', async () => {
+      const imports = [LatchkeyModule.forRoot(cluster.connectOptions)];
+      const app = await Test.createTestingModule({ imports, providers: providers() }).compile();
+      onTestFinished(() => app.close());
+      await expectLocks(app, app.get(Latchkey));
+    });
+
+    it('takes them in a module that is loaded lazily', async () => {
+      const app = await startReplica({});
+      @Module({ providers: providers() })
+      class LazyModule {}
+      await expectLocks(await app.get(LazyModuleLoader).load(() => LazyModule), app.get(Latchkey));
+    });
+  });
+
+  it('takes them as a property that is called without its instance', async () => {
+    const app = await startReplica({ providers: [{ provide: Orders, useClass: withProperty() }] });
+    const { pay } = app.get(Orders);
+    expect(await pay(1, app.get(Latchkey))).toEqual(['orders/1', 'stock']);
+  });
+
+  it('stays a spy, if it is one', async () => {
+    const orders = new (withOverride())();
+    vi.spyOn(orders, 'pay');
+    const app = await startReplica({ providers: [{ provide: Orders, useValue: orders }] });
+    expect(await orders.pay(1, app.get(Latchkey))).toEqual(['orders/1', 'stock']);
+    expect(orders.pay).toHaveBeenCalledOnce();
   });
 
   it('takes them if its constructor has bound it', async () => {
@@ -99,40 +153,6 @@ describe('an override of a @Locked method', () => {
     expect(await locksDuringCall(Own)).toEqual(['own']);
   });
 
-  it('leaves the locks to a call of super, whose refusal it can catch', async () => {
-    class Patient extends Orders {
-      override pay(id: number, client: Latchkey): Promise<string[]> {
-        return super.pay(id, client).catch((error) => (error instanceof LockHeldError ? ['busy'] : []));
-      }
-    }
-    await (await cluster.connect()).lock('stock').acquire();
-    expect(await locksDuringCall(Patient)).toEqual(['busy']);
-  });
-
-  it('takes them if its only mention of super is not a call of that method', async () => {
-    class Supervised extends Orders {
-      supervisor = false;
-      override pay(_id: number, client: Latchkey): Promise<string[]> {
-        this.supervisor = super.isPrototypeOf(client);
-        return heldLocks(client);
-      }
-    }
-    expect(await locksDuringCall(Supervised)).toEqual(['orders/1', 'stock']);
-  });
-
-  it.each([
-    '// replaces super.pay()',
-    '/* replaces\n super.pay() */',
-    `log('it\\'s not super.pay()');`,
-    'log("super.pay()");',
-    'log(`super.pay()`);',
-  ])('takes them although its text has %s', async (text) => {
-    // A compiler would drop the comments.
-    const source = `(Base, held, log) => class extends Base { pay(id, client) {\n${text}\nreturn held(client); } }`;
-    const useClass = runInThisContext(source)(Orders, heldLocks, () => undefined);
-    expect(await locksDuringCall(useClass)).toEqual(['orders/1', 'stock']);
-  });
-
   it('gets the lock in the parameter that has @CurrentLock in the base class', async () => {
     class Base {
       @Locked('tokens') async token(@CurrentLock() _lock?: HeldLock): Promise<number | undefined> {
@@ -159,29 +179,131 @@ describe('an override of a @Locked method', () => {
       .compile();
     expect([await new Fake().pay(), await mocked.get(Fake).pay()]).toEqual([['fake'], ['fake']]);
   });
+});
 
-  it('shares them with a call of super that another decorator hides', async () => {
-    class Hidden extends withOverride() {
-      @Traced override pay(id: number, client: Latchkey): Promise<string[]> {
-        return super.pay(id, client);
+describe('a call of super', () => {
+  it('joins the locks of its overrides, which cover their own work too', async () => {
+    class Before extends Orders {
+      override async pay(id: number, client: Latchkey): Promise<string[]> {
+        return [...(await heldLocks(client)), ...(await super.pay(id, client))];
       }
     }
-    expect(await locksDuringCall(Hidden)).toEqual(['orders/1', 'stock']);
+    class After extends Before {
+      @Traced override async pay(id: number, client: Latchkey): Promise<string[]> {
+        return [...(await super.pay(id, client)), ...(await heldLocks(client))];
+      }
+    }
+    expect(await locksDuringCall(After)).toEqual([1, 2, 3].flatMap(() => ['orders/1', 'stock']));
+  });
+
+  it('takes the lock of its own arguments', async () => {
+    class Next extends Orders {
+      override pay = (id: number, client: Latchkey): Promise<string[]> => super.pay(id + 1, client);
+    }
+    expect(await locksDuringCall(Next)).toEqual(['orders/1', 'orders/2', 'stock']);
+  });
+
+  it('needs an override with its own decorator, if the arguments of that give no name', async () => {
+    class Inheriting extends Orders {
+      override pay(order: number | { id: number }, client: Latchkey): Promise<string[]> {
+        return super.pay(Object(order).id, client);
+      }
+    }
+    class Own extends Orders {
+      @Locked('orders/:0.id') override pay(order: number | { id: number }, client: Latchkey): Promise<string[]> {
+        return super.pay(Object(order).id, client);
+      }
+    }
+    const app = await startReplica({ providers: [Inheriting, Own] });
+    await expect(app.get(Inheriting).pay({ id: 1 }, app.get(Latchkey))).rejects.toThrow('its own @Locked');
+    expect(await app.get(Own).pay({ id: 1 }, app.get(Latchkey))).toEqual(['orders/1', 'stock']);
+  });
+
+  class Counter {
+    count = 0;
+    @Locked('counter') async add(): Promise<void> {
+      const { count } = this;
+      await setImmediate();
+      this.count = count + 1;
+    }
+  }
+
+  it('takes turns with the others of its override', async () => {
+    class Twice extends Counter {
+      override async add(): Promise<void> {
+        await Promise.all([super.add(), super.add()]);
+      }
+    }
+    const counter = (await startReplica({ providers: [Twice] })).get(Twice);
+    await Promise.all([counter.add(), counter.add()]);
+    expect(counter.count).toBe(4);
+  });
+
+  it('holds the lock also if its override does not await it', async () => {
+    const calls: Promise<void>[] = [];
+    class Hasty extends Counter {
+      override async add(): Promise<void> {
+        calls.push(super.add(), super.add());
+      }
+    }
+    const counter = (await startReplica({ providers: [Hasty] })).get(Hasty);
+    await Promise.all([counter.add(), counter.add()]);
+    await Promise.all(calls);
+    expect(counter.count).toBe(4);
+  });
+
+  it('does not make the method re-entrant', async () => {
+    class Base {
+      @Locked('tree', { waitMs: 0 }) async walk(depth: number): Promise<void> {
+        if (depth > 0) await this.walk(depth - 1);
+      }
+    }
+    class Tree extends Base {
+      override walk(depth: number): Promise<void> {
+        return super.walk(depth);
+      }
+    }
+    const tree = (await startReplica({ providers: [Tree] })).get(Tree);
+    await tree.walk(0);
+    await expect(tree.walk(1)).rejects.toMatchObject({ code: 'LOCK_HELD' });
   });
 });
 
-it('runs an override of a @LeaderOnly method only on the leader', async () => {
+describe('an override of a @LeaderOnly method', () => {
   class Cleanup {
-    @LeaderOnly('cleanup', { autoStart: false }) async purge(): Promise<string | undefined> {
+    @LeaderOnly('cleanup', { autoStart: false, progressTimeoutMs: 5_000 })
+    async purge(work?: (progress: () => void) => Promise<void>): Promise<string | undefined> {
+      await work?.(Object(currentLock()).progress);
       return 'purged';
     }
   }
   class Thorough extends Cleanup {
-    override async purge(): Promise<string | undefined> {
-      return 'purged all';
+    override async purge(work?: (progress: () => void) => Promise<void>): Promise<string | undefined> {
+      return `${await super.purge(work)} all`;
     }
   }
-  const leader = (await startReplica({ providers: [Thorough] })).get(Thorough);
-  await eventually(async () => expect(await leader.purge()).toBe('purged all'));
-  expect(await (await startReplica({ providers: [Thorough] })).get(Thorough).purge()).toBeUndefined();
+  class Property extends Cleanup {
+    override purge = async (): Promise<string | undefined> => 'purged all';
+  }
+
+  it.each([Thorough, Property])('runs only on the leader: $name', async (useClass) => {
+    const providers = [{ provide: Cleanup, useClass }];
+    const leader = (await startReplica({ providers })).get(Cleanup);
+    await eventually(async () => expect(await leader.purge()).toBe('purged all'));
+    expect(await (await startReplica({ providers })).get(Cleanup).purge()).toBeUndefined();
+  });
+
+  it('makes progress while its call of super does', async () => {
+    const leader = (await startReplica({ providers: [Thorough] })).get(Thorough);
+    await eventually(async () => expect(await leader.purge()).toBe('purged all'));
+    const [started, done] = [Promise.withResolvers<() => void>(), Promise.withResolvers<void>()];
+    const purging = leader.purge((progress) => (started.resolve(progress), done.promise));
+    const progress = await started.promise;
+    for (let count = 0; count < 3; count += 1) {
+      progress();
+      await cluster.advanceTime(4_000);
+    }
+    done.resolve();
+    expect([await purging, logged]).toEqual(['purged all', []]);
+  });
 });

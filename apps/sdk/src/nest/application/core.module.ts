@@ -13,6 +13,7 @@ import { LatchkeyHealthIndicator } from '../health/latchkey.health.js';
 import { OutlastInterceptors } from '../locks/outer-calls.js';
 import { LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
 import { ClientFactory } from './client-factory.js';
+import { FactoryResults } from './factory-results.js';
 import { orderHooks } from './hook-order.js';
 import { LatchkeyExplorer } from './latchkey.explorer.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
@@ -55,6 +56,7 @@ class LatchkeyClosingModule implements OnApplicationBootstrap, OnModuleDestroy, 
       useFactory: (factory: ClientFactory, options: LatchkeyModuleOptions) => factory.connect(options),
     },
     LatchkeyRuntime,
+    FactoryResults,
     LatchkeyExplorer,
     LatchkeyHealthIndicator,
     OutlastInterceptors,

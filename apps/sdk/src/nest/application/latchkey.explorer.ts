@@ -10,7 +10,7 @@ import { getLiveConfigToken } from '../config/live-config.decorator.js';
 import { cronTasks } from '../cron/cron-tasks.js';
 import { isTransactionSource } from '../locks/transaction-source.js';
 import { logFailure } from '../logging.js';
-import { bindRuntime } from '../method-wrapper.js';
+import { bindRuntime, checkDecorators } from '../method-wrapper.js';
 import { partitionTasks } from '../partitions/partition-tasks.js';
 import type { Task } from '../task.js';
 import { EXPLORER, type HookTrigger } from '../triggers.js';
@@ -64,7 +64,10 @@ export class LatchkeyExplorer {
       // A second `forRoot` may have set `runJobs: false` after the client was made.
       if (!runtime.runsJobs) runtime.readers?.withdraw();
       const instances = instancesOf(this.discovery);
-      for (const instance of instances.keys()) bindRuntime(instance, runtime);
+      for (const instance of instances.keys()) {
+        bindRuntime(instance, runtime);
+        checkDecorators(instance, runtime);
+      }
       runtime.transactionSources = [...instances.keys()].filter(isTransactionSource);
       const declarations = declarationsOf(instances, this.scanner);
       watchForUndiscovered(this.modules, this.scanner, declarations);

@@ -5,7 +5,7 @@ import type { Leadership } from '../../elections/leadership.js';
 import { hasCode } from '../../errors/latchkey-error.js';
 import { checkQueueAccess } from '../../jobs/access.js';
 import { isCausedBy } from '../../errors/thrown-values.js';
-import { callFunction } from '../../locks/call-chain.js';
+import { callFunction, chainStore } from '../../locks/call-chain.js';
 import { RETRY_DELAY_MS } from '../../waiting/backoff.js';
 import { watchProgress } from '../../jobs/progress.js';
 import { sleep } from '../../waiting/sleeps.js';
@@ -30,6 +30,8 @@ type Term = Omit<LeaderContext, 'progress'>;
 /** One object for each decorated method. */
 type Limit = { readonly progressTimeoutMs: number | undefined };
 type Method = { readonly label: string; readonly call: (context: LeaderContext) => unknown; readonly limit: Limit };
+
+const watchedCalls = chainStore<{ readonly limit: Limit; readonly progress: () => void }>();
 
 /** One application's candidacy in one election, shared by all methods that name it. */
 export class Campaign implements Task {
@@ -73,9 +75,13 @@ export class Campaign implements Task {
     // After a pause of the process, the deadline passes before the signal's timer fires.
     if (context === null || context.signal.aborted || context.leadership.remainingMs <= 0) return undefined;
     const call = limit.progressTimeoutMs === undefined ? null : childController(context.signal);
-    const progress = this.#progress.get(limit) ?? this.#watchProgress(label, limit, call?.signal ?? context.signal);
+    const own = this.#progress.get(limit) ?? this.#watchProgress(label, limit, call?.signal ?? context.signal);
+    // The progress of a call through `super` is also that of its override.
+    const outer = watchedCalls.getStore();
+    const progress = outer?.limit === limit ? () => (own(), outer.progress()) : own;
+    const method = (): Promise<unknown> => work({ ...context, progress });
     const running = callFunction(this.host.work.register, this.name, context.leadership, () =>
-      work({ ...context, progress }),
+      call === null ? method() : watchedCalls.run({ limit, progress }, method),
     );
     return this.#work.track(label, call === null ? running : running.finally(() => call.abort(null)));
   }

@@ -11,7 +11,15 @@ import { shuttingDown } from '../../locks/lock-waits.js';
 import { CHECKED_LATER, FLAG, optional, optionCheck, type Rules } from '../../options/option-checks.js';
 import { childController } from '../../waiting/races.js';
 import type { LatchkeyRuntime } from '../application/latchkey.runtime.js';
-import { labelOf, onOverride, whyNoMethod, wrapMethod, type Around, type Method } from '../method-wrapper.js';
+import {
+  labelOf,
+  onOverride,
+  whyNoMethod,
+  wrapMethod,
+  type Around,
+  type Method,
+  type MethodCall,
+} from '../method-wrapper.js';
 import { justUsed, noteGranted, noteWait } from './crowded-pools.js';
 import { isHoldingLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
@@ -19,6 +27,7 @@ import { compileName } from './name-template.js';
 import { outerEnclosure, outlastDecorators } from './outer-calls.js';
 import { runOutlasting, type Outlast } from './outlast.js';
 import { hookPg } from './pg-hooks.js';
+import { asRunning, joiningOverride } from './super-calls.js';
 import { CallTransactions } from './transactions.js';
 
 type Names = string | readonly string[];
@@ -60,8 +69,6 @@ type Declared = {
   readonly name: Names | FromArguments<Names>;
   readonly options: LockedOptions;
   readonly maxHoldMs: number | undefined;
-  /** The prototypes whose overrides have inherited the lock. */
-  readonly heirs: object[];
 };
 
 const KNOWN_OPTIONS: Rules<LockedOptions> = {
@@ -94,14 +101,12 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
   return (target, key, descriptor) => {
     const problem = whyNoMethod('Locked', target, key);
     if (problem !== null) throw new TypeError(problem);
-    const declared: Declared = { name, options: { ...given, deadlockTimeoutMs }, maxHoldMs, heirs: [] };
+    const declared: Declared = { name, options: { ...given, deadlockTimeoutMs }, maxHoldMs };
     lockMethod({ target, key, descriptor }, declared);
     declareLocks(target, name);
     Reflect.defineMetadata(DECLARED_BY, target, target, key);
     onOverride({ target, key, descriptor }, (override) => {
-      if (Reflect.getMetadata(DECLARED_BY, override.target, key) !== target) return;
-      declared.heirs.push(override.target);
-      lockMethod(override, declared);
+      if (Reflect.getMetadata(DECLARED_BY, override.target, key) === target) lockMethod(override, declared);
     });
   };
 }
@@ -109,14 +114,23 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
 function lockMethod(locked: Method, declared: Declared): void {
   const { target, key } = locked;
   const label = labelOf(target, key);
-  const namesOf = namer(declared.name, label);
-  const { maxHoldMs, heirs } = declared;
+  const namesOf = namer(
+    declared.name,
+    locked.isOverride === true ? `${label}, which inherits it for want of its own @Locked` : label,
+  );
+  const { maxHoldMs } = declared;
   const { waitMs = 30_000, weight, owner = label } = declared.options;
   let wasCalled = false;
-  const around: Around = async ({ runtime, instance, args, proceed }) => {
-    // Another decorator can hide an override's call of `super`, which must not wait for the override's lock.
-    const isSuperCall = heirs.some((heir) => target.isPrototypeOf(heir) && heir.isPrototypeOf(instance));
-    const options = isSuperCall ? { ...declared.options, reentrant: true } : declared.options;
+  const around: Around = async (call) => {
+    const names = namesOf(call.args);
+    const own = { instance: call.instance, target, key, names: [names].flat() };
+    const proceed: typeof call.proceed = (...args) => asRunning(own, () => call.proceed(...args));
+    return joiningOverride(own, declared.options.mode === 'read', (isJoining) =>
+      underLock({ ...call, proceed }, names, isJoining ? { ...declared.options, reentrant: true } : declared.options),
+    );
+  };
+  const underLock = async (call: MethodCall, names: Names, options: LockedOptions): Promise<unknown> => {
+    const { runtime, args, proceed } = call;
     // The start has not seen a module that is loaded lazily.
     if (!wasCalled) hookPg(runtime.transactionSources);
     wasCalled = true;
@@ -126,7 +140,6 @@ function lockMethod(locked: Method, declared: Declared): void {
       hasRun = true;
       return callMethod(proceed, held);
     };
-    const names = namesOf(args);
     const list = [names].flat();
     const transactions = new CallTransactions(runtime.transactionSources, args);
     const outer = outerEnclosure(wrapper);
@@ -189,7 +202,7 @@ function acquireOptions(
   };
 }
 
-function callMethod(proceed: Parameters<Around>[0]['proceed'], held: FencedContext): Promise<unknown> {
+function callMethod(proceed: MethodCall['proceed'], held: FencedContext): Promise<unknown> {
   // A leader's or a job's function has a frame too, but no lock that this call could have taken.
   const own = enclosingFrames().findLast(({ entry }) => entry !== null);
   if (own === undefined) return proceed(held);

@@ -3,6 +3,7 @@ import { Inject, Injectable, type CallHandler, type ExecutionContext, type NestI
 import { ApplicationConfig, DiscoveryService } from '@nestjs/core';
 import { from, lastValueFrom, mergeAll, toArray, type Observable } from 'rxjs';
 import { chainStore } from '../../locks/call-chain.js';
+import { intercepted } from '../intercepted.js';
 import { isOutermost } from '../method-wrapper.js';
 import { Enclosure } from './enclosure.js';
 
@@ -58,9 +59,7 @@ export function outlastDecorators(wrapper: object, target: object, key: string |
     const outer: ((...args: unknown[]) => unknown) | undefined = Object.getOwnPropertyDescriptor(target, key)?.value;
     if (outer === undefined || isOutermost(wrapper, target, key)) return;
     const locks = [wrapper];
-    const value = new Proxy(outer, { apply: (_, self, args) => enclose(locks, () => outer.apply(self, args)) });
-    for (const name of Reflect.getMetadataKeys(outer))
-      Reflect.defineMetadata(name, Reflect.getMetadata(name, outer), value);
+    const value = intercepted(outer, (self, args) => enclose(locks, () => outer.apply(self, args)));
     Reflect.defineMetadata(METHOD_LOCKS, [...locksOf(outer), wrapper], value);
     Reflect.defineProperty(target, key, { value, configurable: true, writable: true });
   });
