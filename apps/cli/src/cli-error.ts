@@ -1,4 +1,4 @@
-import { messageOf as wholeMessageOf } from '@latchkey/text';
+import { messageOf as wholeMessageOf, withEndpoints } from '@latchkey/text';
 import { EXIT_CODE, type ExitCode } from './exit-code.js';
 
 /** Ends the command with one line on stderr (`latchkey: <message>`) and the exit code. Never shows a stack. */
@@ -31,7 +31,7 @@ export function failure(message: string): CliError {
 
 /** The message of anything thrown, on one line. */
 export function messageOf(error: unknown): string {
-  return wholeMessageOf(error)
+  return withEndpoints(wholeMessageOf(error), error)
     .replace(/\s*\n\s*/g, ' ')
     .trim();
 }

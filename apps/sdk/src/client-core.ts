@@ -20,7 +20,7 @@ import {
   ClientClosedError,
   type LatchkeyError,
   type SessionLostError,
-  UnavailableError,
+  unanswered,
   errorFromBody,
 } from './errors/latchkey-error.js';
 import { InstanceRegistrar } from './instance/instance-registrar.js';
@@ -167,9 +167,7 @@ export class ClientCore {
     }
     const { requestTimeoutMs } = this.settings;
     const timer = this.platform.clock.setTimer(requestTimeoutMs, () => {
-      this.#rejectOpening(
-        new UnavailableError(`no connection within ${requestTimeoutMs} ms: ${this.describeEndpoints()}`),
-      );
+      this.#rejectOpening(unanswered(`no connection within ${requestTimeoutMs} ms`, this.describeEndpoints()));
     });
     const onAbort = (): void => this.#rejectOpening(signal?.reason);
     listenForAbort(signal, onAbort);

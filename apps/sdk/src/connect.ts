@@ -14,7 +14,7 @@ import { DeferredHeartbeat } from './session/deferred-heartbeat.js';
 /**
  * Connects to a cluster and makes a session.
  * @throws InvalidArgumentError for a wrong option; UnauthenticatedError for missing or invalid credentials;
- * UnavailableError when no node responds within `requestTimeoutMs`, naming each; LatchkeyError with the code
+ * UnavailableError when no node responds within `requestTimeoutMs`; LatchkeyError with the code
  * TOO_MANY at the cluster's lease limit; the signal's reason
  */
 export async function connect(options: ConnectOptions): Promise<Latchkey> {

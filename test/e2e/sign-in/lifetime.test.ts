@@ -209,7 +209,10 @@ it('says why connect cannot sign in', async () => {
   expect(String(await failure({ idToken: 'a.b.c' }))).toContain('must be a function');
   expect(String(await failure({ idToken: () => 'a.b.c', token: 'lk_a' }))).toContain('exclude each other');
   const unreadable = { idToken: () => Promise.reject(new Error('no such file')), requestTimeoutMs: 2_500 };
-  expect(String(await failure(unreadable))).toContain('idToken failed: no such file');
+  expect(await failure(unreadable)).toHaveProperty(
+    'details.endpoints',
+    expect.stringContaining('idToken failed: no such file'),
+  );
 });
 
 it('needs no sign-in at a node without authentication, such as that of a preview', async () => {

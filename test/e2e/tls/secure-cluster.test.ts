@@ -149,7 +149,9 @@ describe('bad credentials', async () => {
     // An untrusted node is retried until the timeout, since it may be one of several. A refusal ends the call at once.
     const requestTimeoutMs = code === 'UNAVAILABLE' ? SHORT_TIMEOUT_MS : 600_000;
     const options = { token: given || undefined, tls: tls.length > 0 ? Object.fromEntries(tls) : undefined };
-    await expect(connect({ ...options, endpoints: [endpoint], requestTimeoutMs })).rejects.toMatchObject(expected);
+    await expect(connect({ ...options, endpoints: [endpoint], requestTimeoutMs })).rejects.toMatchObject(
+      code === 'UNAVAILABLE' ? { code, details: { endpoints: expected.message } } : expected,
+    );
 
     const flags = tls.map(([part, text]) => `--${part}=${stranger.write(text)}`);
     const variables = { LATCHKEY_ENDPOINTS: endpoint, LATCHKEY_TOKEN: given };

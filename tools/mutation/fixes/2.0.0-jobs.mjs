@@ -64,6 +64,15 @@ export const FIXES_2_0_JOBS = [
     undoes: { release: '2.0.0', fix: 'keeps the holder out of its message' },
   },
   {
+    id: 'message-shows-endpoints',
+    breaks: "an application's caller learns the addresses of the nodes",
+    file: 'apps/sdk/src/requests/pending-request.ts',
+    find: '[SEE_ENDPOINTS, { endpoints }]',
+    replace: '[endpoints, { endpoints }]',
+    tests: ['apps/sdk/src/connection/failover.isolated.test.ts'],
+    undoes: { release: '2.0.0', fix: 'keep the endpoints out of their messages' },
+  },
+  {
     id: 'job-named-after-class',
     breaks: 'two services share one job',
     file: 'apps/sdk/src/nest/cron/job-names.ts',

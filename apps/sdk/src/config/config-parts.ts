@@ -13,6 +13,6 @@ export type ConfigParts = {
   readonly work: StartedWork;
   readonly readers: ReaderRegistry;
   readonly endpoints: Pick<EndpointStates, 'count' | 'haveAllFailed'>;
-  /** The state of each endpoint, for the message of a time-out. */
+  /** The state of each endpoint, for the error of a time-out. */
   readonly whyUnanswered: () => string;
 };

@@ -61,7 +61,10 @@ it('refuses calls after a late response of another cluster, until that cluster i
 
 it('leaves no connection behind after a refusal', async () => {
   const world = worldOf('a', 'silent', 'b');
-  await expect(world.finish(world.makeCore().open(), PROMPT_MS)).rejects.toThrow(`${NODE_1} has the history a`);
+  await expect(world.finish(world.makeCore().open(), PROMPT_MS)).rejects.toMatchObject({
+    message: expect.not.stringContaining(NODE_1),
+    details: { endpoints: expect.stringContaining(`${NODE_1} has the history a`) },
+  });
   await world.clock.advance(2 * SURVEY_INTERVAL_MS);
   expect(world.endpoints.map((each) => world.cluster.node(each).connections.size)).toEqual([0, 0, 0]);
 });

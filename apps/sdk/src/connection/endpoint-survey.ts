@@ -1,3 +1,4 @@
+import { SEE_ENDPOINTS } from '@latchkey/text';
 import { InvalidArgumentError, type LatchkeyError } from '../errors/latchkey-error.js';
 import type { Timer } from '../ports/clock.js';
 import { setPatientTimer } from '../waiting/patient-timer.js';
@@ -106,7 +107,7 @@ export class EndpointSurvey {
 export function differentClusters(histories: ReadonlyMap<string, string>): InvalidArgumentError {
   const list = Array.from(histories, ([endpoint, historyId]) => `${endpoint} has the history ${historyId}`).join(', ');
   return new InvalidArgumentError(
-    `the endpoints belong to different clusters, whose locks do not exclude each other: ${list}. List the nodes of one cluster only`,
-    { details: { field: 'endpoints' } },
+    `the endpoints belong to different clusters, whose locks do not exclude each other: ${SEE_ENDPOINTS}. List the nodes of one cluster only`,
+    { details: { field: 'endpoints', endpoints: list } },
   );
 }

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { errorBody } from '@latchkey/contracts';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ClientWorld, NODE_1, NODE_2, NODE_3, SESSION_TTL_MS, track } from '../test-support/client-world.js';
@@ -84,11 +85,22 @@ it.each([
   expect(read.state).toBe(state);
 });
 
-it('names the endpoints in a time-out', async () => {
+it('names the endpoints in the details of a time-out, and not in its message', async () => {
   const world = worldOf('a', 'a', 'a');
   const { client } = await world.connect();
   for (const endpoint of world.endpoints) world.cluster.kill(endpoint);
-  await expect(world.finish(client.kv.get('k'), 6_000)).rejects.toThrow(`${NODE_2}: connection refused`);
+  const calls = [
+    () => client.kv.get('k'),
+    () => client.kv.put('k', 'v'),
+    () => client.lock('a').acquire({ waitMs: 100 }),
+    () => client.config('shop').get('k'),
+    () => world.makeCore().open(),
+  ];
+  for (const call of calls) {
+    const error = await world.finish<unknown>(call(), 20_000).catch(Object);
+    expect(Object(error).details.endpoints).toContain(`${NODE_2}: connection refused`);
+    expect(inspect([Object(error).stack, Object(error).cause?.stack])).not.toContain(NODE_2);
+  }
 });
 
 it('does not wait out an endpoint that is silent, as the old address of a moved node is', async () => {

@@ -1,6 +1,6 @@
 import type { ErrorBody } from '@latchkey/contracts';
 import { NodeConnection, type NodeConnectionParts } from './node-connection.js';
-import { errorFromBody, UnavailableError } from '../errors/latchkey-error.js';
+import { errorFromBody, unanswered } from '../errors/latchkey-error.js';
 
 /** Renews the session over a new connection, which proves that its credentials are valid and belong to the session's identity. */
 export function tryCredentials(parts: NodeConnectionParts, session: string, timeoutMs: number): Promise<void> {
@@ -9,8 +9,7 @@ export function tryCredentials(parts: NodeConnectionParts, session: string, time
       timer.cancel();
       connection.close();
       if (failure === null) resolve();
-      else if (typeof failure === 'string')
-        reject(new UnavailableError(`cannot check the new credentials: ${failure}`));
+      else if (typeof failure === 'string') reject(unanswered('cannot check the new credentials', failure));
       else reject(errorFromBody(failure));
     };
     const timer = parts.clock.setTimer(timeoutMs, () =>

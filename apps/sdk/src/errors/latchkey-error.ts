@@ -1,4 +1,5 @@
 import type { ErrorBody, ErrorCode, RetryClass, SchemaViolation } from '@latchkey/contracts';
+import { SEE_ENDPOINTS } from '@latchkey/text';
 import { brandError } from './error-brand.js';
 
 /** The server's codes, and those which only a client can have. */
@@ -71,7 +72,10 @@ export class DeadlockError extends LockHeldError {
 }
 brandError(DeadlockError, 'DeadlockError');
 
-/** The request was not executed: no node could serve it in time, or the client or node is overloaded (`OVERLOADED`). */
+/**
+ * The request was not executed: no node could serve it in time, or the client or node is overloaded (`OVERLOADED`). After a
+ * time-out, `details.endpoints` has the state of each node.
+ */
 export class UnavailableError extends LatchkeyError {
   override readonly name = 'UnavailableError';
 
@@ -80,6 +84,10 @@ export class UnavailableError extends LatchkeyError {
   }
 }
 brandError(UnavailableError, 'UnavailableError');
+
+/** @param endpoints the state of each, which stays out of the message */
+export const unanswered = (problem: string, endpoints: string, cause?: unknown): UnavailableError =>
+  new UnavailableError(`${problem}: ${SEE_ENDPOINTS}`, { details: { endpoints }, cause });
 
 /** The write may or may not have happened. Read before writing again, or make the write conditional. */
 export class OutcomeUnknownError extends LatchkeyError {

@@ -1,3 +1,4 @@
+import { withEndpoints } from '@latchkey/text';
 import { fieldOf, orUndefined } from '../errors/thrown-values.js';
 import { LatchkeyError } from '../errors/latchkey-error.js';
 import { redacted } from './redaction.js';
@@ -96,7 +97,9 @@ const rootOf = (causes: readonly Cause[]): Cause | undefined =>
 
 /** Only the thrown value is asked for its own text. That of a cause, such as a URL or a Buffer, could be anything. */
 function describeThrown(error: unknown, mask: Mask): Description {
-  const own = orUndefined(() => String(Array.isArray(error) ? error.slice(0, MAX_VISITED) : error));
+  const own = orUndefined(() =>
+    withEndpoints(String(Array.isArray(error) ? error.slice(0, MAX_VISITED) : error), error),
+  );
   if (own === undefined || (isObject(error) && own.startsWith('[object '))) return describe(error, mask);
   return { text: redacted(own, { maxCharacters: MAX_MESSAGE_CHARACTERS }), codes: codesOf(error) };
 }

@@ -1,7 +1,7 @@
 import type { WireComparison } from '@latchkey/contracts';
 import { ControlError, type ControlStore, type KeyChange, type RangeReader } from '@latchkey/job-status';
 import type { ClientCore } from '../client-core.js';
-import { ClientClosedError, errorFromBody, UnavailableError } from '../errors/latchkey-error.js';
+import { ClientClosedError, errorFromBody, unanswered } from '../errors/latchkey-error.js';
 import { compare } from '../kv/comparison.js';
 import { operation } from '../kv/operation.js';
 import { toText } from '../kv/text-codec.js';
@@ -40,7 +40,7 @@ async function sessionOf(core: ClientCore): Promise<string> {
   core.heartbeatStarter.start();
   const ready = core.sessions.whenReady();
   if (await core.sleeps.outlasts(ready, core.requests.requestTimeoutMs))
-    throw new UnavailableError(`the client has no session: ${core.describeEndpoints()}`);
+    throw unanswered('the client has no session', core.describeEndpoints());
   return (await ready).id;
 }
 

@@ -1,4 +1,4 @@
-import { UnavailableError } from '../errors/latchkey-error.js';
+import { unanswered } from '../errors/latchkey-error.js';
 import type { Clock } from '../ports/clock.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import type { SessionKeeper } from '../session/session-keeper.js';
@@ -18,7 +18,7 @@ export async function nextSession(parts: Parts, request: EntryRequest, deadlineM
   signal?.throwIfAborted();
   const gaveUp = new AbortController();
   const timer = parts.clock.setTimer(Math.max(0, deadlineMs - parts.clock.nowMs()), () =>
-    gaveUp.abort(new UnavailableError(`${request.name}: timed out waiting for a session (${parts.whyUnanswered()})`)),
+    gaveUp.abort(unanswered(`${request.name}: timed out waiting for a session`, parts.whyUnanswered())),
   );
   const onAbort = (): void => gaveUp.abort(signal?.reason);
   listenForAbort(signal, onAbort);

@@ -1,4 +1,5 @@
 import { MAX_WAIT_MS, type ClientRequest, type InstanceInfo, type WireQueueEntry } from '@latchkey/contracts';
+import { SEE_ENDPOINTS } from '@latchkey/text';
 import type { Sleeps } from '../waiting/sleeps.js';
 import { DenseSet } from '../work/dense-set.js';
 import { ClientClosedError, UnavailableError, hasCode } from '../errors/latchkey-error.js';
@@ -43,7 +44,7 @@ export type QueueClientParts = {
   readonly instance: InstanceInfo | null;
   /** Called before a request is bound to the session. */
   readonly sessionNeeded: () => void;
-  /** The state of each endpoint, for the message of a time-out. */
+  /** The state of each endpoint, for the error of a time-out. */
   readonly whyUnanswered: () => string;
   readonly abandoned: Pick<AbandonedLeases, 'has' | 'release'>;
   readonly sessions: Pick<SessionKeeper, 'live' | 'whenReady'>;
@@ -274,10 +275,8 @@ export class QueueClient {
       // A grant that the client has not heard of is released, so that the call has no effect for the caller.
       const reason = hasCode(error, 'OUTCOME_UNKNOWN')
         ? new UnavailableError(
-            `${request.name}: timed out waiting for a response (${this.parts.whyUnanswered()}); a late grant will be released`,
-            {
-              cause: error,
-            },
+            `${request.name}: timed out waiting for a response (${SEE_ENDPOINTS}); a late grant will be released`,
+            { cause: error, details: { endpoints: this.parts.whyUnanswered() } },
           )
         : error;
       throw new UnsettledEntry(lease, reason);

@@ -14,6 +14,7 @@ import {
   type ResponseFrame,
   type WatchFrame,
 } from '@latchkey/contracts';
+import { SEE_ENDPOINTS } from '@latchkey/text';
 import { ConnectSteps, MAX_ATTEMPT_MS } from '@latchkey/network';
 import { Packr } from 'msgpackr';
 import { NodeWebSocket, io, type Socket } from 'socket.io-client';
@@ -257,8 +258,11 @@ function describe(endpoint: string, error: Error & { description?: unknown; data
   const problem = tlsFailure(cause);
   if (problem === null)
     return { message: `${detail || error.message}${hangUpHint(endpoint, cause)}`, error: errorBodyOrNull(error.data) };
-  const message = `TLS connection to ${endpoint} failed: ${problem}`;
-  return { message: problem, error: { code: 'UNAVAILABLE', message, retry: 'never', details: { reason: 'tls' } } };
+  const [message, details] = [
+    `TLS connection failed: ${SEE_ENDPOINTS}`,
+    { reason: 'tls', endpoints: `${endpoint}: ${problem}` },
+  ];
+  return { message: problem, error: { code: 'UNAVAILABLE', message, retry: 'never', details } };
 }
 
 async function readRefusal(response: IncomingMessage): Promise<unknown> {

@@ -144,7 +144,7 @@ describe('the client over real sockets', () => {
   it('says why when no node can be reached', async () => {
     const connecting = connect({ endpoints: [NO_SUCH_NODE], requestTimeoutMs: SHORT_TIMEOUT_MS });
     await expect(connecting).rejects.toThrow(UnavailableError);
-    await expect(connecting).rejects.toThrow(/ECONNREFUSED/);
+    await expect(connecting).rejects.toHaveProperty('details.endpoints', expect.stringContaining('ECONNREFUSED'));
   });
 
   it('refuses an endpoint that is not a URL before doing anything', async () => {

@@ -5,6 +5,7 @@ import {
   type ErrorBody,
   type OperationKind,
 } from '@latchkey/contracts';
+import { SEE_ENDPOINTS } from '@latchkey/text';
 import {
   LatchkeyError,
   OutcomeUnknownError,
@@ -83,20 +84,21 @@ export function isWrite(pending: PendingRequest): boolean {
 }
 
 /** The error for the caller when the client stops waiting for a response. */
-export function abandonmentError(pending: PendingRequest, why: string, state?: string): Error {
+export function abandonmentError(pending: PendingRequest, why: string, endpoints?: string): Error {
   const { op } = pending.request;
   const cause = pending.lastError === null ? undefined : errorFromBody(pending.lastError);
+  const [state, details] = endpoints === undefined ? [undefined, {}] : [SEE_ENDPOINTS, { endpoints }];
   if (isWrite(pending) && (pending.sent || pending.maybeDone)) {
     return new OutcomeUnknownError(
       `${op}: ${why} after it was sent; it may or may not have taken effect${state === undefined ? '' : ` (${state})`}`,
-      { cause },
+      { cause, details },
     );
   }
   // TOO_MANY tells the caller more than "unavailable" would, and the node did respond.
   if (cause !== undefined && cause.code === 'TOO_MANY') return cause;
   const lastAnswer =
     pending.lastError === null ? (state ?? 'no node answered') : `last answer: ${pending.lastError.message}`;
-  return new UnavailableError(`${op}: ${why} (${lastAnswer}); request not executed`, { cause });
+  return new UnavailableError(`${op}: ${why} (${lastAnswer}); request not executed`, { cause, details });
 }
 
 /**

@@ -129,11 +129,11 @@ describe('a request that is given up', () => {
 
   it.each<[ErrorBody['code'] | null, string | undefined, RegExp, string | undefined]>([
     [null, undefined, /\(no node answered\); request not executed$/, undefined],
-    [null, 'n1 is down', /\(n1 is down\); request not executed$/, undefined],
+    [null, 'n1 is down', /\(see details.endpoints\); request not executed$/, undefined],
     ['OVERLOADED', 'n1 is down', /\(last answer: OVERLOADED says the fake\)/, 'OVERLOADED'],
     ['TOO_MANY', undefined, /^TOO_MANY says the fake$/, undefined],
     ['INTERNAL', undefined, /taken effect$/, 'INTERNAL'],
-    ['INTERNAL', 'n1 is down', /taken effect \(n1 is down\)$/, 'INTERNAL'],
+    ['INTERNAL', 'n1 is down', /taken effect \(see details.endpoints\)$/, 'INTERNAL'],
   ])('after %s, while %s, says why', async (code, state, message, cause) => {
     const world = new PipelineWorld(state === undefined ? {} : { whyUnanswered: () => state });
     const outcome = world.call(PUT);
@@ -143,6 +143,7 @@ describe('a request that is given up', () => {
       expect.stringMatching(message),
       cause,
     ]);
+    expect(Object(outcome.value).details.endpoints).toBe(state);
   });
 
   it('is not sent afterwards, and later ones keep their own deadlines', async () => {

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CompactedError, UnavailableError, type Latchkey } from '@latchkey/sdk';
 import { listenForInterrupt } from '../../processes/interrupt.js';
 import type { Output } from '../../output/output.js';
+import { messageOf } from '../../cli-error.js';
 
 const MIN_INTERVAL_MS = 100;
 
@@ -22,7 +23,7 @@ export async function watchLocks(
         await show();
         await changes.next();
       } catch (error) {
-        if (error instanceof UnavailableError) output.note(`latchkey: ${error.message}; retrying`);
+        if (error instanceof UnavailableError) output.note(`latchkey: ${messageOf(error)}; retrying`);
         else if (!(error instanceof CompactedError)) throw error;
       } finally {
         await changes.return();

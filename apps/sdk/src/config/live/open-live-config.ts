@@ -1,4 +1,5 @@
-import { hasCode, UnavailableError } from '../../errors/latchkey-error.js';
+import { withEndpoints } from '@latchkey/text';
+import { hasCode, unanswered } from '../../errors/latchkey-error.js';
 import { checked, REQUIRED_TEXT } from '../../options/option-checks.js';
 import { warnOnce } from '../../options/option-warnings.js';
 import { LiveConfig, type LiveStart } from '../live-config.js';
@@ -45,7 +46,7 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
   let rejectedRevision = 0;
   try {
     const state = await (fallback?.status === 'fulfilled' ? readInTime(parts, feed) : feed.next());
-    if (state === null) throw new UnavailableError(`the cluster gave no value in time (${parts.whyUnanswered()})`);
+    if (state === null) throw unanswered('the cluster gave no value in time', parts.whyUnanswered());
     start.isClusterUp = true;
     if (saved !== null && fallback?.status === 'fulfilled') {
       const last = { ...saved, historyEpoch: FILE_EPOCH };
@@ -88,7 +89,7 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
     const { revision, settings, ageMs, savedHistoryId = null } = saved;
     warnOnce(
       'LATCHKEY_STALE_CONFIG',
-      `${namespaces.join()}/${path} starts with old values, saved ${Math.ceil(ageMs / 1_000)} s ago in ${options.lastKnownGoodFile}: ${String(error)}`,
+      `${namespaces.join()}/${path} starts with old values, saved ${Math.ceil(ageMs / 1_000)} s ago in ${options.lastKnownGoodFile}: ${withEndpoints(String(error), error)}`,
     );
     const first = { revision, settings, savedHistoryId, historyEpoch: FILE_EPOCH, value: fallback.value };
     return { ...start, feed: source.feed(), first, isFromFile: true, provenAtMs: startedAtMs - ageMs };

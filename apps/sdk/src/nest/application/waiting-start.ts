@@ -1,7 +1,9 @@
 // Reports a start that waits for a node, because a test runner gives up before the client does.
+import { withEndpoints } from '@latchkey/text';
 import { CORES } from '../../client-internals.js';
 import { readSettings, type ConnectOptions } from '../../connect-options.js';
 import { connect } from '../../connect.js';
+import { LatchkeyError } from '../../errors/latchkey-error.js';
 import type { Latchkey } from '../../latchkey.js';
 import { nodeClock } from '../../node/node-clock.js';
 import { warnOnce } from '../../options/option-warnings.js';
@@ -11,7 +13,15 @@ const WARN_AFTER_MS = 3_000;
 
 /** Connects, and warns if that takes long. */
 export function connectAtStart(options: ConnectOptions): Promise<Latchkey> {
-  return warnIfWaiting(connect(options), () => readSettings(options).endpoints.join(', '));
+  return warnIfWaiting(connect(options), () => readSettings(options).endpoints.join(', ')).catch((error: unknown) => {
+    // Only an operator sees a failed start, and Nest 10 logs no other field.
+    if (error instanceof LatchkeyError)
+      Object.assign(error, {
+        message: withEndpoints(error.message, error),
+        stack: withEndpoints(error.stack ?? '', error),
+      });
+    throw error;
+  });
 }
 
 /** Warns if `step` takes long while the client has no session, as can happen with `waitForCluster: false`. */

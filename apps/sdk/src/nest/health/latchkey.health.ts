@@ -3,6 +3,7 @@ import { DiscoveryService } from '@nestjs/core';
 import { CORES } from '../../client-internals.js';
 import { checked, KEY_PART, NUMBER, optionCheck } from '../../options/option-checks.js';
 import { LatchkeyRuntime } from '../application/latchkey.runtime.js';
+import { logger } from '../logging.js';
 import { TIMED_OUT, withTimeout } from '../../waiting/races.js';
 
 const DEFAULT_TIMEOUT_MS = 1_000;
@@ -17,6 +18,8 @@ const down = (message: string): Health => ({ status: 'down', message });
 /** A health indicator for @nestjs/terminus: `health.check([() => latchkey.pingCheck('latchkey')])`. */
 @Injectable()
 export class LatchkeyHealthIndicator {
+  private wasSilent = false;
+
   constructor(
     @Inject(LatchkeyRuntime) private readonly runtime: LatchkeyRuntime,
     @Inject(DiscoveryService) private readonly discovery: DiscoveryService,
@@ -43,10 +46,11 @@ export class LatchkeyHealthIndicator {
     const { client, problems, liveConfigs, stopping } = this.runtime;
     if (stopping.aborted) return down('the application is shutting down');
     const status = await withTimeout(client.status(), timeoutMs);
-    if (status === TIMED_OUT) {
-      const endpoints = CORES.get(client)?.describeEndpoints();
-      return down(`no node responded within ${timeoutMs} ms (${endpoints})`);
-    }
+    const isSilent = status === TIMED_OUT || status.node === null;
+    // The response may be public, so only the log names the nodes.
+    if (isSilent && !this.wasSilent) logger.warn(`no node responds: ${CORES.get(client)?.describeEndpoints()}`);
+    this.wasSilent = isSilent;
+    if (status === TIMED_OUT) return down(`no node responded within ${timeoutMs} ms (see the log)`);
     if (status.node === null) return down(status.error?.message ?? 'no node responded');
     if (status.node.leaderId === null) return down(`node ${status.node.nodeId} knows no leader`);
     for (const each of liveConfigs) if (each.live.staleMs === 0) problems.clear(each);

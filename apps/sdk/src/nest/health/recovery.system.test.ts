@@ -77,18 +77,19 @@ describe('recovery', () => {
     await eventually(async () => expect(await health()).toBe('up'));
   });
 
-  it('logs a disconnect, a lost session and a reconnect, and health names the cause', async () => {
+  it('logs a disconnect, a lost session and a reconnect, and why the health check fails', async () => {
     const { client, health } = await start();
     connectionLog.length = 0;
     await cluster.partition(client);
     await cluster.advanceTime(11_000);
-    expect(await health(20)).toContain('the client is partitioned');
+    expect(await health(20)).toBe('no node responded within 20 ms (see the log)');
     await cluster.heal();
     await cluster.advanceTime(5_000);
-    expect(connectionLog.slice(0, 4)).toEqual([
+    expect(connectionLog.slice(0, 5)).toEqual([
       expect.stringMatching(/^disconnected from .*partitioned/),
       expect.stringMatching(/^cannot renew the session/),
       expect.stringMatching(/^lost the session/),
+      expect.stringMatching(/^no node responds: .*the client is partitioned/),
       expect.stringMatching(/^connected to/),
     ]);
   });

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { WireQueueEntry } from '@latchkey/contracts';
-import { instanceText } from '@latchkey/text';
+import { instanceText, withEndpoints } from '@latchkey/text';
 import { Catch, HttpException, HttpStatus, type ArgumentsHost, type ExceptionFilter } from '@nestjs/common';
 import { throwError } from 'rxjs';
 import {
@@ -49,7 +49,9 @@ export class LatchkeyExceptionFilter implements ExceptionFilter<LatchkeyError> {
   catch(error: LatchkeyError, host: ArgumentsHost): any {
     const body = bodyOf(error);
     // The application's clients must not see holders, leases or endpoints.
-    logger.warn(`${body.statusCode}: ${error.message}${error instanceof LockHeldError ? holderText(error) : ''}`);
+    logger.warn(
+      `${body.statusCode}: ${withEndpoints(error.message, error)}${error instanceof LockHeldError ? holderText(error) : ''}`,
+    );
     switch (host.getType<string>()) {
       case 'http':
         return respond(host, body, error.hasRun === true);

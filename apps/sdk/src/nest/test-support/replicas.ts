@@ -8,7 +8,7 @@ export let cluster: TestCluster;
 /** Warnings and errors, apart from those about the connection. */
 export const logged: string[] = [];
 export const connectionLog: string[] = [];
-const ABOUT_CONNECTION = /^(connected to|disconnected from|lost the session|cannot renew)/;
+const ABOUT_CONNECTION = /^(connected to|disconnected from|lost the session|cannot renew|no node responds)/;
 const replicas: TestingModule[] = [];
 
 /** Gives each test of the calling file a new `cluster`. */
