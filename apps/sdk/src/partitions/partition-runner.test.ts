@@ -24,6 +24,13 @@ describe('a call of the handler', () => {
     expect(world.reported).toEqual([]);
   });
 
+  it('is left out if a subscriber to its start stops the partition', async () => {
+    const world = new RunnerWorld();
+    onTestFinished(PARTITION_RUN.follow(() => (world.runner.stop('stopped'), () => undefined)));
+    await world.start();
+    expect([world.calls, world.ended.mock.calls, world.log.error.mock.calls]).toEqual([[], [[]], []]);
+  });
+
   it('keeps the partition after it has returned, and may go on saving', async () => {
     const world = await new RunnerWorld().start();
     await world.finish();

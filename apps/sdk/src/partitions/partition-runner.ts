@@ -278,6 +278,8 @@ export class PartitionRunner {
           ]
         : [];
     if (timers.length === 0) this.#enter('running');
+    // A subscriber to the start may stop the partition before the handler is called.
+    let handling: Promise<unknown> = Promise.resolve();
     signal.addEventListener('abort', () => {
       for (const timer of timers) timer.cancel();
       this.context = null;
@@ -296,7 +298,7 @@ export class PartitionRunner {
       timedOut,
     });
     PARTITION_RUN.start(run);
-    const handling = Promise.resolve().then(() => {
+    handling = handling.then(() => {
       signal.throwIfAborted();
       const context = (this.context = this.#contextOf({ ...hold, signal }, checkpoint, {
         assertHeld,
