@@ -53,7 +53,10 @@ def now() -> float:
 
 
 class LatchkeyError(Exception):
-    """`code` is a code of the HTTP API, such as LOCK_HELD. `retry` is "safe", "onlyIfIdempotent" or "never"."""
+    """`code` is a code of the HTTP API, such as LOCK_HELD. `retry` is "safe", "onlyIfIdempotent" or "never".
+
+    `details["endpoints"]` names the nodes that failed. The message does not, as frameworks send it to their callers.
+    """
 
     def __init__(self, code: str, message: str, retry: str = "never", details: Any = None) -> None:
         super().__init__(code, message, retry, details)
@@ -61,6 +64,9 @@ class LatchkeyError(Exception):
 
     def __str__(self) -> str:
         return f"{self.code}: {self.message}"
+
+    def _for_log(self) -> str:
+        return f"{self} ({self.details['endpoints']})" if "endpoints" in self.details else str(self)
 
 
 class LockLost(LatchkeyError):
@@ -178,10 +184,10 @@ class Client:
         self._nodes.is_closed = True
         _open_clients.discard(self)
         # A signal handler may have interrupted this module inside a mutex, so only another thread may take one.
-        stopped = _in_background(self._stop)
         if _has_interrupted_module():
+            _start_thread(self._stop)
             return
-        stopped.wait()
+        _in_background(self._stop).wait()
         if not sys.is_finalizing():
             own = threading.get_ident()
             is_exiting = _is_exiting()
@@ -423,7 +429,7 @@ class _Lease:
                 self._release(name, caller, until=now())  # also a grant that came after the last request
             is_settled = True
         except LatchkeyError as error:
-            log.warning("the lock %r will be released later, or expire: %s", name, error)
+            log.warning("the lock %r will be released later, or expire: %s", name, error._for_log())
         finally:
             with self._mutex:
                 self._users -= 1
@@ -488,7 +494,7 @@ class _Lease:
             )
         except LatchkeyError as error:
             if not self._ended.is_set() and not self.is_inherited():
-                log.warning("the lease was not renewed, so its locks are lost: %s", error)
+                log.warning("the lease was not renewed, so its locks are lost: %s", error._for_log())
             return self._end()
         with self._mutex:
             deadline, wall_deadline = self._deadlines_of(sent, renewed)
@@ -552,7 +558,7 @@ class LiveSetting:
                 if nodes.is_inherited():  # this thread has survived a fork, and another has taken over
                     return
                 if self._error is None and not nodes.is_closed:
-                    log.warning("the setting %r keeps its last value: %s", self._key, error)
+                    log.warning("the setting %r keeps its last value: %s", self._key, error._for_log())
                 self._error = error
                 pause = REFUSED_PAUSE if error.retry == "never" else RETRY_PAUSE * random.uniform(1, 5)
 
@@ -757,8 +763,8 @@ class _Nodes:
         if len(set(known.values())) > 1:
             self.histories = None
             listed = ", ".join(f"{url} has the history {history}" for url, history in known.items())
-            message = f"the endpoints belong to different clusters: {listed}. List the nodes of one cluster only"
-            raise LatchkeyError("INVALID_ARGUMENT", message, details={"field": "endpoints"})
+            message = "the endpoints belong to different clusters: list the nodes of one cluster only"
+            raise LatchkeyError("INVALID_ARGUMENT", message, details={"field": "endpoints", "endpoints": listed})
 
     def _survey(self) -> dict[str, str]:
         histories: dict[str, str] = {}
@@ -816,8 +822,9 @@ class _Nodes:
                         run(running[-1])
                 elif now() >= max(end, earliest_end):
                     self._move_on(running[0].turn)
-                    message = f"{self._url_of(running[0]).netloc} timed out while waiting for {running[0].step}"
-                    raise LatchkeyError("UNAVAILABLE", message, "onlyIfIdempotent")
+                    message = f"a node timed out while waiting for {running[0].step}"
+                    details = {"endpoints": self._url_of(running[0]).netloc}
+                    raise LatchkeyError("UNAVAILABLE", message, "onlyIfIdempotent", details)
                 try:
                     wake_at = next_at if max(now(), next_at) < end else max(end, earliest_end)
                     attempt, outcome = outcomes.get(timeout=max(0, wake_at - now()))
@@ -904,8 +911,8 @@ class _Nodes:
             if not self._is_unwanted(attempt):
                 self._move_on(turn)
             retry = "safe" if sock is None else "onlyIfIdempotent"
-            message = f"{url.netloc} failed: {error!r}, while waiting for {attempt.step}"
-            raise LatchkeyError("UNAVAILABLE", message, retry) from error
+            message = f"a node failed with {type(error).__name__} while waiting for {attempt.step}"
+            raise LatchkeyError("UNAVAILABLE", message, retry, {"endpoints": f"{url.netloc}: {error!r}"}) from error
         finally:
             with self._mutex:
                 self._sockets.pop(sock, None)

@@ -72,6 +72,29 @@ with client.lock("${mutex}") as lock:
   },
 );
 
+it.each([true, false])(
+  'close() returns in a signal handler while lock() waits for its lease; threads can start: %s',
+  async (hasThreads) => {
+    const script = `
+client = latchkey.Client([url], ttl=60, timeout=60)
+signal.signal(signal.SIGTERM, lambda *_: client.close())
+${hasThreads ? '' : 'latchkey._start_thread = lambda *_: False  # as in an exit handler of Python 3.12'}
+sys.addaudithook(lambda event, _: event == "socket.connect" and client._mutex.locked() and signal.raise_signal(signal.SIGTERM))
+try:
+  with client.lock("waiting"): print("held")
+except latchkey.LatchkeyError as error: print(error.code)`;
+    expect(await run(script)).toEqual({ code: 0, stdout: 'CLIENT_CLOSED\n', stderr: '' });
+  },
+);
+
+it('names a node that fails in the details of the error, and not in its message', async () => {
+  const [port] = await freePorts(1);
+  const script = `
+try: latchkey.Client(["http://127.0.0.1:${port}"], timeout=0.2).live("shop", "limit")
+except latchkey.LatchkeyError as error: print("${port}" in str(error), "${port}" in error.details["endpoints"])`;
+  expect((await run(script)).stdout).toBe('False True\n');
+});
+
 it('the release of a block that is open at the exit passes over a silent node', { tags: ['python-new'] }, async () => {
   const script = `
 client = latchkey.Client([url, "${await silentEndpoint()}"], ttl=600, timeout=600)
