@@ -158,7 +158,7 @@ describe('a call of a @Locked method that is not granted', () => {
     gate.open();
     await cluster.advanceTime(6_200);
     for (const outcome of [plain, nested]) expect(outcome).toEqual({ error: expect.any(UnavailableError) });
-    expect(String(plain.error)).toContain('the client is partitioned');
+    expect(Object(plain.error).details.endpoints).toContain('the client is partitioned');
     await cluster.heal();
     await cluster.advanceTime(10_000);
     await outer;
