@@ -105,7 +105,10 @@ it('passes over a silent endpoint after a second', async () => {
 it('keeps few attempts, names their step in the time-out, and ends them', async () => {
   const { world, link } = slowWorld(1);
   link.connectMs = 2 * TIMEOUT_MS;
-  const failure = world.makeCore().open().catch(String);
+  const failure = world
+    .makeCore()
+    .open()
+    .catch((error) => error.details.endpoints);
   await world.clock.advance(TIMEOUT_MS / 2);
   expect(link.open.size).toBeLessThanOrEqual(2 * 4);
   expect(await world.finish(failure, TIMEOUT_MS)).toContain('60000 ms (waiting for the DNS look-up)');

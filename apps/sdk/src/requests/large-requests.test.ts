@@ -105,5 +105,8 @@ it('says why a node that it has reached gives it no session', async () => {
   for (const endpoint of world.endpoints)
     world.cluster.node(endpoint).refuse = ({ op }) =>
       op === 'status' ? null : errorBody('OVERLOADED', 'a takeover is in progress');
-  await expect(world.finish(world.makeCore().open(), 6_000)).rejects.toThrow('not served: a takeover is in progress');
+  await expect(world.finish(world.makeCore().open(), 6_000)).rejects.toHaveProperty(
+    'details.endpoints',
+    expect.stringContaining('not served: a takeover is in progress'),
+  );
 });

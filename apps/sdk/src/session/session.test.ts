@@ -192,7 +192,7 @@ describe('connect', () => {
     const opening = track(world.makeCore().open());
     await world.clock.advance(REQUEST_TIMEOUT_MS + A_MOMENT_MS);
     expect(opening.value).toBeInstanceOf(UnavailableError);
-    expect(String(opening.value)).toContain(`${NODE_1}: connection refused`);
+    expect(Object(opening.value).details.endpoints).toContain(`${NODE_1}: connection refused`);
   });
 
   it('passes over nodes that accept nothing', async () => {
