@@ -24,6 +24,7 @@ export { hangUpHint, tlsFailure } from './credentials/tls-failure.js';
 export type { LatchkeyErrorCode } from './errors/latchkey-error.js';
 export { hasCode, LatchkeyError, throttleDelayMs } from './errors/latchkey-error.js';
 export { differentClusters, SURVEY_PATIENCE_MS } from './connection/endpoint-survey.js';
+export { notAcceptedText } from './config/rollouts/wait-for-instances.js';
 export { Latchkey } from './latchkey.js';
 export type { Lock } from './locks/lock.js';
 export { CHECKED_LATER, DURATION, FLAG, optionCheck, REQUIRED_LIST, TEXT } from './options/option-checks.js';

@@ -32,6 +32,7 @@ describe('a check', () => {
     const rollout = await fleet.finish(fleet.config.rollout([{ key: 'limits/max', delete: true }], CHECK));
     const error = await fleet.finish(rollout.done()).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(RolloutAbortedError);
+    expect(String(error)).not.toContain(`pid ${process.pid}`);
     expect(error).toMatchObject({
       message: expect.stringContaining('Too small'),
       rollout: { abort: { cause: 'rejected' } },

@@ -270,6 +270,7 @@ describe('waitForInstances', () => {
     expect(await wait({ timeoutMs: NaN })).toMatchObject({ field: 'timeoutMs' });
     const gone = await wait({ timeoutMs: 60_000 });
     expect(gone).toBeInstanceOf(NotAcceptedError);
+    expect(String(gone)).not.toContain(`pid ${process.pid}`);
     expect(gone).toMatchObject({ code: 'NOT_ACCEPTED', problem: 'gone', revision });
   });
 });

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { DEFAULT_ROLLOUT_TIMEOUT_MS, PROMOTION_APPLY_TIMEOUT_MS } from '@latchkey/contracts';
 import { NotAcceptedError, type ConfigClient, type ConfigStatus, type RolloutStatus } from '@latchkey/sdk';
+import { notAcceptedText } from '@latchkey/sdk-core';
 import { instanceText } from '@latchkey/text';
 import { CliError, messageOf } from '../cli-error.js';
 import { EXIT_CODE } from '../exit-code.js';
@@ -137,9 +138,11 @@ export async function acceptedBy(
 }
 
 /** A fleet mostly gives one reason, which the SDK's message repeats for each instance. */
-function problemText({ message, problem, revision, instances }: NotAcceptedError): string {
+function problemText(error: NotAcceptedError): string {
+  const { problem, revision, instances } = error;
   const [reason, ...others] = new Set(instances.map((each) => each.reason));
-  if (problem !== 'rejected' || others.length > 0) return message;
+  if (problem !== 'rejected' || others.length > 0)
+    return notAcceptedText(error, ({ name, host, pid }) => `${name} (${host}, pid ${pid})`);
   return `revision ${revision} is stored, but ${firstOf([...new Set(instances.map(instanceText))])} rejected it: ${reason}`;
 }
 

@@ -38,7 +38,9 @@ export class RolloutAbortedError extends LatchkeyError {
 
   constructor(readonly rollout: RolloutStatus) {
     const { id, namespace, abort } = rollout;
-    super('ROLLOUT_ABORTED', `roll-out ${id} of ${namespace} was aborted: ${abort?.message}`, {
+    // Without the host, because frameworks send a message to the application's callers.
+    const reason = abort?.message.replace(` (${abort.instance?.host}, pid ${abort.instance?.pid})`, '');
+    super('ROLLOUT_ABORTED', `roll-out ${id} of ${namespace} was aborted: ${reason}`, {
       details: { id, namespace, ...abort },
     });
   }

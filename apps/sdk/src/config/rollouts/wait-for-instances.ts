@@ -48,11 +48,9 @@ export class NotAcceptedError extends LatchkeyError {
     readonly problem: NotAcceptedProblem,
     readonly instances: readonly ReaderStatus[],
   ) {
-    const named = instances.slice(0, MAX_NAMED_INSTANCES).map((each) => describe(each, problem));
-    const rest = instances.length > named.length ? [`and ${instances.length - named.length} more`] : [];
-    super('NOT_ACCEPTED', `revision ${revision} is stored, but ${[...named, ...rest].join('; ')}`, {
-      details: { revision, problem },
-    });
+    // Without hosts, because frameworks send a message to the application's callers.
+    const message = notAcceptedText({ revision, problem, instances }, ({ name }) => name);
+    super('NOT_ACCEPTED', message, { details: { revision, problem } });
   }
 }
 brandError(NotAcceptedError, 'NotAcceptedError');
@@ -94,13 +92,22 @@ export async function waitForInstances(
   }
 }
 
-function describe({ name, host, pid, reason }: ReaderStatus, problem: NotAcceptedProblem): string {
+export function notAcceptedText(
+  { revision, problem, instances }: Pick<NotAcceptedError, 'revision' | 'problem' | 'instances'>,
+  nameOf: (instance: ReaderStatus) => string,
+): string {
+  const named = instances.slice(0, MAX_NAMED_INSTANCES).map((each) => `${nameOf(each)} ${describe(each, problem)}`);
+  const rest = instances.length > named.length ? [`and ${instances.length - named.length} more`] : [];
+  return `revision ${revision} is stored, but ${[...named, ...rest].join('; ')}`;
+}
+
+function describe({ reason }: ReaderStatus, problem: NotAcceptedProblem): string {
   const what = {
     rejected: `rejected it: ${reason}`,
     silent: 'did not accept it in time',
     gone: 'disappeared before accepting it',
   };
-  return `${name} (${host}, pid ${pid}) ${what[problem]}`;
+  return what[problem];
 }
 
 const invalid = (field: string, problem: string): InvalidArgumentError =>
