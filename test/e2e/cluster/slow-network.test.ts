@@ -164,7 +164,7 @@ it.each([
   slowResolver(600_000);
   const endpoints = [`${host}:${(silent.address() as AddressInfo).port}`];
   const [failure, doctor, write] = await Promise.all([
-    connect({ endpoints, requestTimeoutMs: 2_000 }).catch(String),
+    connect({ endpoints, requestTimeoutMs: 2_000 }).catch((error) => error.details.endpoints),
     callCli(endpoints, ['doctor', '--timeout', '2s']),
     callCli(endpoints, ['transfer-leader', '--timeout', '2s']),
   ]);
