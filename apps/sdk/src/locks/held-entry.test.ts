@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../test/support/virtual-clock.js';
+import { LatchkeyError } from '../errors/latchkey-error.js';
 import type { KeptLease } from '../session/kept-lease.js';
 import { Sleeps } from '../waiting/sleeps.js';
 import { HeldEntry, type HeldEntryParts } from './held-entry.js';
@@ -14,7 +15,7 @@ function setUp(kind?: HeldEntryParts['kind']) {
   const clock = new VirtualClock({ isForSdk: true });
   clock.freeze(1_000);
   const sleeps = new Sleeps(clock);
-  const lease = { id: 'lease', remainingMs: 5_000, isLive: true, loss: null as Error | null };
+  const lease = { id: 'lease', remainingMs: 5_000, isLive: true, loss: null as Error | null, wasLostEarly: false };
   const told: string[] = [];
   const entry: HeldEntry = new HeldEntry({
     space: 'locks',
@@ -133,7 +134,88 @@ describe('a held entry', () => {
   it('stays held when its holder is asked to stop', () => {
     const { entry } = setUp();
     entry.askToStop('shutdown');
-    expect([entry.signal.reason, thrownBy(entry)]).toEqual(['shutdown', undefined]);
+    expect([entry.signal.reason, thrownBy(entry), entry.ended.aborted]).toEqual(['shutdown', undefined, false]);
+  });
+
+  it.each(['before', 'after'])('tells a fence of its end, if that asks %s it', async (when) => {
+    const [lost, released] = [setUp().entry, setUp().entry];
+    const asked = () => [lost.ended, released.ended];
+    const early = when === 'before' ? asked() : null;
+    lost.lose(LOSS);
+    await released.release().catch(() => undefined);
+    expect((early ?? asked()).map(({ reason }) => reason)).toMatchObject([LOSS, { code: 'LOCK_NOT_HELD' }]);
+    expect([lost.name, lost.loss, released.loss]).toEqual(['job', LOSS, null]);
+  });
+
+  it('gives nothing back when it is given up after its end', async () => {
+    const { entry, told } = setUp();
+    await entry.release().catch(() => undefined);
+    entry.giveUp(LOSS);
+    entry.stop(LOSS);
+    expect([told, entry.isReleased, entry.loss]).toEqual([['giveBack'], true, null]);
+  });
+});
+
+describe('a stopped entry', () => {
+  const CLOSED = new Error('the client is closed');
+
+  it.each([
+    ['release', 'giveBack'],
+    ['giveUp', 'giveBack'],
+    ['lose', 'lost'],
+  ] as const)('tells its holder once, and keeps others out until %s', async (call, effect) => {
+    const { entry, told, listen, limit, sleeps } = setUp();
+    listen();
+    limit(9_000);
+    entry.stop(CLOSED);
+    expect([told.splice(0), thrownBy(entry)]).toEqual([['ended by loss', 'aborted with 0 ms'], CLOSED]);
+    await entry[call](LOSS)?.catch(() => undefined);
+    entry.lose(LOSS);
+    expect([told, entry.loss, entry.isReleased, sleeps.count]).toEqual([[effect], CLOSED, false, 0]);
+  });
+});
+
+describe('the check for a loss, when a function has ended', () => {
+  const failure = (code: LatchkeyError['code']): Error => new LatchkeyError(code, 'the release failed');
+
+  it('finds none in an entry that is held or released', async () => {
+    const { entry } = setUp();
+    expect(entry.checkLoss()).toBeNull();
+    entry.releaseFailed(failure('UNAVAILABLE'));
+    await entry.release().catch(() => undefined);
+    expect([entry.checkLoss(), entry.unnoticedLoss]).toEqual([null, null]);
+  });
+
+  it('finds a lost lease before a late timer does', () => {
+    const { entry, lease } = setUp();
+    Object.assign(lease, { remainingMs: 0, isLive: false, loss: LOSS });
+    expect(entry.checkLoss()).toBe(LOSS);
+    entry.releaseFailed(failure('UNAVAILABLE'));
+    expect(entry.unnoticedLoss).toBeNull();
+  });
+
+  it('leaves it to the release to confirm an unconfirmed lease', async () => {
+    const { entry, lease } = setUp();
+    lease.remainingMs = 0;
+    expect(entry.checkLoss()).toBeNull();
+    await entry.release().catch(() => undefined);
+    expect([entry.checkLoss(), entry.unnoticedLoss]).toEqual([null, null]);
+    entry.releaseFailed(failure('UNAVAILABLE'));
+    expect(entry.unnoticedLoss).toMatchObject({ code: 'LOCK_NOT_HELD' });
+  });
+
+  it.each([
+    ['LOCK_NOT_HELD', false, true],
+    ['LEASE_NOT_FOUND', false, true],
+    ['SESSION_LOST', true, true],
+    ['SESSION_LOST', false, false],
+    ['UNAVAILABLE', true, false],
+  ] as const)('takes a release with %s (lease lost early: %s) for a loss: %s', (code, wasLostEarly, isLoss) => {
+    const { entry, lease } = setUp();
+    const cause = failure(code);
+    lease.wasLostEarly = wasLostEarly;
+    entry.releaseFailed(cause);
+    expect(entry.unnoticedLoss).toEqual(isLoss ? expect.objectContaining({ code: 'LOCK_NOT_HELD', cause }) : null);
   });
 });
 
@@ -154,6 +236,15 @@ describe('a limit on a hold', () => {
       message: expect.stringMatching(/^"job", "other" .* 3000$/),
       details: { reason: 'maxHoldMs' },
     });
+  });
+
+  it('is the time that a fence may wait, whatever the lease has left', () => {
+    const { entry, limit } = setUp();
+    const limitsMs = [entry.limitMs];
+    for (const ms of [8_000, 9_000]) limit(ms);
+    limitsMs.push(entry.limitMs);
+    entry.stop(LOSS);
+    expect([...limitsMs, entry.limitMs]).toEqual([Infinity, 8_000, 0]);
   });
 
   it.each(['assertHeld', 'release'] as const)('is noticed by %s before a late timer', async (call) => {

@@ -8,10 +8,6 @@ accepted:
     - equivalent: After a release or a loss, nothing is left to hear of.
       mutants:
         - this.#released === null → true
-    - equivalent: Only narrows the type. Reading `signal` makes the controller, and a duration has a repair.
+    - equivalent: Only narrows the type. Reading `signal` makes the controller.
       mutants:
         - this.#controller?.abort → this.#controller.abort (2)
-  apps/sdk/src/locks/hold-limit.ts:
-    - equivalent: Only narrows the type. Reading `signal` makes the controller, and a duration has a repair.
-      mutants:
-        - DURATION.repair?.(given) → DURATION.repair(given)
