@@ -1,5 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { catchWarnings, FakeClient, FakePool, FakePostgres, FENCE, planned } from '../test-support/fake-postgres.js';
+import {
+  catchWarnings,
+  FakeClient,
+  FakePool,
+  FakePostgres,
+  FENCE,
+  planned,
+  selected,
+} from '../test-support/fake-postgres.js';
 import { FakeDataSource, repositoryOf } from '../test-support/fake-typeorm.js';
 import { connectionSource } from './connections.js';
 import { fencedWrite, StaleFencingTokenError } from './fence-guard.js';
@@ -96,7 +104,23 @@ describe('with pg', () => {
   });
 });
 
+it.each(['I', 'T'])('an unknown object on a database with the status %s gets no BEGIN', async (status) => {
+  database.script['status?'] = () => selected(status);
+  const writing = fencedWrite({ query: (text: string) => pool.query(text) }, FENCE, write);
+  await expect(writing).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', details: { field: 'sql' } });
+  expect(database.log).toEqual(['status?']);
+});
+
 describe('with TypeORM', () => {
+  it('a runner that cannot connect is released, and the next call has its turn', async () => {
+    const dataSource = new FakeDataSource(pool);
+    const runner = Object.assign(dataSource.createQueryRunner(), { connect: planned });
+    Object.assign(dataSource, { createQueryRunner: () => runner });
+    for (let count = 0; count < 2; count += 1)
+      await expect(fencedWrite(dataSource, FENCE, write)).rejects.toMatchObject({ message: 'planned' });
+    expect([database.log, pool.releases]).toEqual([[], [false, false]]);
+  });
+
   it('the callback gets the QueryRunner that was passed, and otherwise the manager', async () => {
     const runner = newRunner();
     const given = (sql: SqlRunner) => fencedWrite(sql, FENCE, (client) => Promise.resolve(client));

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { brandError } from '../errors/error-brand.js';
 import { FakeClient, FakePostgres, FENCE } from '../test-support/fake-postgres.js';
 import { StaleFencingTokenError, type Fence } from './fence-check.js';
 import * as check from './fence-check.js';
@@ -60,6 +61,12 @@ describe('the check of a fence', () => {
     await expect(raiseFence({ query }, FENCE)).rejects.toMatchObject({ code: 'STALE_FENCING_TOKEN', details: FENCE });
     expect(query).toHaveBeenCalledTimes(1);
   });
+});
+
+it('recognises the refusal of another copy of the SDK', () => {
+  class Copy extends Error {}
+  brandError(Copy, 'StaleFencingTokenError');
+  expect(new Copy()).toBeInstanceOf(StaleFencingTokenError);
 });
 
 describe('a second check', () => {

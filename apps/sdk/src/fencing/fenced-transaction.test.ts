@@ -28,6 +28,11 @@ describe("a pool's connection", () => {
     expect(database.states).not.toContain('committed');
   });
 
+  it('stays in its transaction for a nested call that was not awaited', async () => {
+    await fencedWrite(pool as SqlRunner, FENCE, (sql) => Promise.resolve(void fencedWrite(sql, FENCE, write)));
+    expect(database.commands).toMatch(/WRITE, RELEASE SAVEPOINT \w+, COMMIT$/);
+  });
+
   it('takes no statement after the callback', async () => {
     const lent = await fencedWrite(pool as SqlRunner, FENCE, (sql) => Promise.resolve(sql));
     await pool.clients[0]?.query('BEGIN');
@@ -66,6 +71,24 @@ describe('a callback that ends the transaction', () => {
 });
 
 describe('a fenced write', () => {
+  it.each([planned, 'UPDATE orders'])('refuses %o as its callback, which has no parameter', async (callback) => {
+    await expect(fencedWrite(pool, FENCE, Object(callback))).rejects.toMatchObject({ details: { field: 'write' } });
+    expect(database.log).toEqual([]);
+  });
+
+  it('refuses options, which it would ignore', async () => {
+    const options = { isolationLevel: 'SERIALIZABLE' };
+    await expect(Reflect.apply(fencedWrite, null, [pool, FENCE, write, options])).rejects.toThrow('takes no options');
+  });
+
+  it('fails if the callback returns a generator, which would write after the commit', async () => {
+    const lazy = function* (sql: SqlRunner) {
+      yield write(sql);
+    };
+    await expect(fencedWrite(client, FENCE, (sql) => Promise.resolve(lazy(sql)))).rejects.toThrow('generator');
+    expect(database.states).toEqual(['aborted']);
+  });
+
   it('fails if the callback has swallowed the error of a statement', async () => {
     const writing = fencedWrite(client, FENCE, (sql) => sql.query('FAIL').catch(() => undefined));
     // `rejects.toThrow` would also pass for a rejection with undefined.
@@ -108,12 +131,15 @@ describe('a fenced write', () => {
     database.script['FENCE'] = () => ({ rows: [{ token: FENCE.token }] });
     await fencedWrite(client, FENCE, write);
     expect(database.log).toEqual(['BEGIN', 'FENCE', 'WRITE', 'COMMIT']);
+    await fencedWrite(client, FENCE, (sql) => fencedWrite(sql, FENCE, write));
+    expect(database.log).not.toContain('MARK');
   });
 });
 
 describe('guardFence', () => {
   it('is refused outside a transaction, but not in one', async () => {
-    for (const sql of [pool, client]) await expect(guardFence(sql, FENCE)).rejects.toThrow('outside a transaction');
+    const refusal = { message: expect.stringContaining('outside a transaction'), details: { field: 'sql' } };
+    for (const sql of [pool, client]) await expect(guardFence(sql, FENCE)).rejects.toMatchObject(refusal);
     await client.query('BEGIN');
     await guardFence(client, FENCE);
   });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { track } from '../test-support/client-world.js';
 import { FakeClient, FakePool, FakePostgres, FENCE } from '../test-support/fake-postgres.js';
 import { microtasksDone } from '../../../../test/support/virtual-clock.js';
 import { connectionSource } from './connections.js';
@@ -49,6 +50,28 @@ describe('calls on one connection', () => {
     }
     await microtasksDone();
     expect(hasEnded).toBe(true);
+  });
+});
+
+describe('calls on one pool', () => {
+  it('wait for each other only if they have the same token and resource', async () => {
+    const pool = newPool();
+    const first = await take(pool);
+    const fences = [FENCE, { ...FENCE, token: 8 }, { ...FENCE, resource: 'other' }];
+    const later = fences.map((fence) => track(takeFor(pool, fence)));
+    await microtasksDone();
+    expect(later.map(({ state }) => state)).toEqual(['pending', 'resolved', 'resolved']);
+    first.release(false);
+    await microtasksDone();
+    expect(later[0]?.state).toBe('resolved');
+  });
+
+  it('do not wait for each other inside another call, where only Postgres could detect a deadlock', async () => {
+    const pool = newPool();
+    await take(pool);
+    const nested = track(holding(await take(newClient()), () => take(pool)));
+    await microtasksDone();
+    expect(nested.state).toBe('resolved');
   });
 });
 

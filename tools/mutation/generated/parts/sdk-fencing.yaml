@@ -3,6 +3,14 @@ sources:
 tests:
   - apps/sdk/src/fencing/
 accepted:
+  apps/sdk/src/fencing/connections.ts:
+    - equivalent: Both values are falsy, and the status is only compared with two texts.
+      mutants:
+        - () => false → () => undefined
+        - () => null → () => undefined
+    - equivalent: Only narrows the type. `BigInt(null)` throws before any statement is sent, and that error is ignored.
+      mutants:
+        - transactionId !== null → true
   apps/sdk/src/fencing/error-chain.ts:
     - equivalent: An empty block returns undefined too.
       mutants:
@@ -11,10 +19,15 @@ accepted:
     - equivalent: Only narrows the type. `Number.isSafeInteger` is false for anything but a number.
       mutants:
         - "typeof token !== 'number' → false"
-  apps/sdk/src/fencing/fenced-transaction.ts:
-    - equivalent: The state is only compared with two texts.
+  apps/sdk/src/fencing/pool-wait.ts:
+    - equivalent: Only narrows the type. Each callback runs only after its signal has aborted.
       mutants:
-        - '() => null → () => undefined'
+        - ended?.reason → ended.reason
+        - signals.find((signal) => signal?.aborted)?.reason → signals.find(signal => signal?.aborted).reason
+  apps/sdk/src/fencing/token-holds.ts:
+    - equivalent: A text has no token, so the filter drops it.
+      mutants:
+        - '[] → ["Stryker was here"]'
   apps/sdk/src/fencing/transaction-state.ts:
     - equivalent: Neither null nor undefined reads as `yes`, `none` or digits.
       mutants:
