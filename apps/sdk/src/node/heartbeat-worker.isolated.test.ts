@@ -70,6 +70,16 @@ describe('a lease', () => {
     expect([createSocketConnector.mock.calls, cluster.node(NODE_1).frames]).toEqual([[['shop']], []]);
   });
 
+  it('is not renewed again soon after its client has renewed it', async () => {
+    const { clock, command, join } = await thread();
+    const renewedAtMs = join(1);
+    await clock.advance(TTL_MS / 6);
+    command(1, { type: 'renewed', leaseId: 'lease 1', sentAtMs: clock.nowMs() });
+    const dueMs = clock.nowMs() + TTL_MS / 3;
+    await clock.advance(TTL_MS / 3 + A_MOMENT_MS);
+    expect(renewedAtMs()).toBe(dueMs);
+  });
+
   it('that the cluster has ended is reported to its own client, once', async () => {
     const { cluster, join, tick, stall, gone } = await thread();
     join(1);

@@ -68,6 +68,16 @@ describe('a deferred heartbeat', () => {
     expect([real.setCredentials.mock.calls, real.close.mock.calls]).toEqual([[[{ token: 'new' }]], [[]]]);
   });
 
+  it('passes on a renewal of the main connection after its start, if the real one has a use for it', () => {
+    const renewedElsewhere = vi.fn<() => void>();
+    for (const { deferred } of [defer({ renewedElsewhere }), defer()]) {
+      deferred.renewedElsewhere('a', 1);
+      deferred.start();
+      deferred.renewedElsewhere('a', 2);
+    }
+    expect(renewedElsewhere.mock.calls).toEqual([['a', 2]]);
+  });
+
   it('reports a lease that is gone, once it has a listener', () => {
     const { real, deferred } = defer();
     deferred.start();

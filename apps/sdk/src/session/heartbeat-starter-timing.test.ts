@@ -10,10 +10,11 @@ function start(sessionTtlMs = 12_000, isDeferred = true) {
   heartbeat.keep('session', sessionTtlMs);
   const sessions: { current: object | null } = { current: null };
   const renewedAtMs: number[] = [];
-  const granter = Object({ reconfirm: () => renewedAtMs.push(clock.nowMs()) });
+  const reconfirm = vi.fn((_leases?: unknown[]) => renewedAtMs.push(clock.nowMs()));
+  const granter = Object({ reconfirm });
   const starter = new HeartbeatStarter({ heartbeat, clock, granter, sessions: Object(sessions), sessionTtlMs });
   starter.open();
-  return { clock, real, sessions, starter, renewedAtMs };
+  return { clock, real, sessions, starter, renewedAtMs, reconfirm };
 }
 
 describe('the start of a heartbeat', () => {
@@ -79,6 +80,36 @@ describe('the start of a heartbeat', () => {
     const { real, starter } = start();
     expect([starter.startForLease(5_000, Infinity), real.kept.size]).toEqual([null, 1]);
   });
+});
+
+describe('a renewal that goes with another request', () => {
+  it('needs a session, and a process that is 3.3 s old', async () => {
+    const { clock, starter, sessions, renewedAtMs } = start(60_000);
+    sessions.current = {};
+    for (const ms of [3_299, 1]) await clock.advance(ms).then(() => starter.renewAlong());
+    sessions.current = null;
+    starter.renewAlong();
+    expect(renewedAtMs).toEqual([3_300]);
+  });
+
+  it('is of the session alone, if the heartbeat renews the leases', async () => {
+    const { clock, starter, sessions, reconfirm } = start(12_000, false);
+    sessions.current = { id: 'session' };
+    await clock.advance(3_300);
+    starter.renewAlong();
+    expect([reconfirm.mock.calls, clock.armedTimerCount]).toEqual([[[[sessions.current]]], 0]);
+  });
+});
+
+it.each([
+  [7_999, 1],
+  [8_000, 0],
+])('a new main connection renews a session of 12 s with %i ms left %i times', (remainingMs, count) => {
+  const { starter, sessions, reconfirm } = start();
+  starter.connected();
+  sessions.current = { remainingMs };
+  starter.connected();
+  expect(reconfirm.mock.calls).toEqual(Array.from({ length: count }, () => [[sessions.current]]));
 });
 
 type World = ReturnType<typeof start>;

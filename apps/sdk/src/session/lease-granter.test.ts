@@ -104,6 +104,13 @@ describe('a granted lease', () => {
     expect([revoking.state, reconfirmed.isLive]).toEqual([revocation, isLive]);
   });
 
+  it('that was lost leaves no timer after close', async () => {
+    const world = new LeaseWorld();
+    (await world.grant(TTL_MS)).lose('a stall');
+    world.granter.close();
+    expect(world.clock.armedTimerCount).toBe(0);
+  });
+
   it('is reconfirmed after a suspend', async () => {
     const world = new LeaseWorld();
     const lease = await world.grant(TTL_MS);

@@ -126,6 +126,39 @@ describe('renewals', () => {
     expect(sizes()).toEqual(full);
     nodes.respond(-1);
     expect(sizes()).toEqual([...full, 1]);
+    renewer.drop('a');
+    renewer.keep('in its place', TTL_MS);
+    expect(sizes()).toEqual([...full, 1, 1]);
+  });
+});
+
+describe('a renewal over the main connection', () => {
+  it.each([
+    ['a', 100, 900],
+    ['a', -100, PERIOD_MS],
+    ['unknown', 100, PERIOD_MS],
+  ])('of the lease %s at %i ms lets the next one of `a` go out at %i ms', async (id, sentAtMs, dueMs) => {
+    const { clock, nodes, renewer, sent } = await start();
+    nodes.respond(0);
+    await clock.advance(200);
+    renewer.renewedElsewhere(id, START_MS + sentAtMs);
+    renewer.keep('b', 60_000);
+    nodes.respond(-1);
+    await clock.advance(PERIOD_MS);
+    expect(sent().at(-1)).toBe(`a to n1 at ${dueMs}`);
+  });
+
+  it.each(['the first renewal', 'an announcement'])('puts off nothing while %s has yet to succeed', async (open) => {
+    const { clock, nodes, renewer, sent } = await start();
+    nodes.connectMs = 60_000;
+    if (open === 'an announcement') {
+      nodes.respond(0);
+      renewer.announce({ op: 'status' });
+    }
+    await clock.advance(200);
+    renewer.renewedElsewhere('a', clock.nowMs());
+    await clock.advance(PERIOD_MS - 200);
+    expect(sent()).toContain('a to n1 at 800');
   });
 });
 

@@ -29,6 +29,15 @@ describe('the heartbeat of the main thread', () => {
     expect([renewals.lastSentAtMs(), nodes.received.length]).toEqual([-Infinity, 1]);
   });
 
+  it('puts off a renewal after one over the main connection', async () => {
+    const { clock, nodes, heartbeat } = await start();
+    nodes.respond(0);
+    await clock.advance(500);
+    heartbeat.renewedElsewhere('a', 500);
+    await clock.advance(TTL_MS / 3);
+    expect(nodes.received.map(({ atMs }) => atMs)).toEqual([0, 1_500]);
+  });
+
   it('reports a lease that is gone, once it has a listener', async () => {
     const { nodes, heartbeat } = await start();
     nodes.respond(0, 'LEASE_NOT_FOUND');

@@ -1,5 +1,7 @@
 import { getEventListeners } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { collectWholeHeap } from '../../../../test/support/heap.js';
 import { ClientClosedError } from '../errors/latchkey-error.js';
 import { track } from '../test-support/client-world.js';
 import { LeaseWorld, refused } from '../test-support/lease-world.js';
@@ -99,6 +101,20 @@ describe('a wait for the session', () => {
     await clock.settle();
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
+});
+
+it('keeps nothing of a wait that was cancelled, served or refused', async () => {
+  const keepers = [start(refused('UNAVAILABLE')), start(), start(refused('TOO_MANY'))];
+  const signals = keepers.map(({ sessions }, index) => {
+    const controller = new AbortController();
+    track(sessions.whenReady(controller.signal));
+    if (index === 0) controller.abort('no patience');
+    return new WeakRef(controller.signal);
+  });
+  for (const { clock } of keepers) await clock.settle();
+  await setImmediate();
+  collectWholeHeap();
+  expect(signals.map((signal) => signal.deref())).toEqual(keepers.map(() => undefined));
 });
 
 describe('a closed keeper', () => {

@@ -12,6 +12,10 @@ describe('the register of work', () => {
     expect(works.map((work) => register.has(work))).toEqual([false, true, true, true]);
   });
 
+  it('takes no new work for overdue, so that a close waits for it', () => {
+    expect(new StartedWork().add({ name: 'a' }).isOverdue).toBe(false);
+  });
+
   it('tells every waiter when a piece of work ends, and later ones at once', async () => {
     const register = new StartedWork();
     const [work, unawaited] = [register.add({ name: 'a' }), register.add({ name: 'b' })];

@@ -10,12 +10,9 @@ accepted:
       mutants:
         - '[] → ["Stryker was here"]'
   apps/sdk/src/session/heartbeat-starter.ts:
-    - speed: A renewal that is due exactly then still goes out on time, in a frame of its own.
+    - equivalent: Only `close` clears the field. It cancels the timer, and the other caller has just checked the field.
       mutants:
-        - dueMs <= this.parts.clock.nowMs() + withinMs → dueMs < this.parts.clock.nowMs() + withinMs
-    - equivalent: Only `close` clears the field, and it cancels this timer.
-      mutants:
-        - 'this.#deferred?.isRenewing → this.#deferred.isRenewing (2)'
+        - 'this.#deferred?.isRenewing → this.#deferred.isRenewing (3)'
   apps/sdk/src/session/kept-lease.ts:
     - speed: Only saves reading the clocks. `lose` ignores a lease that is not live.
       mutants:
@@ -56,3 +53,4 @@ accepted:
     - equivalent: Node does not warn of many listeners on a signal. Bun does.
       mutants:
         - '{ setMaxListeners(0, this.shutdown.signal, this.ending.signal); } → {}'
+        - setMaxListeners(0, this.shutdown.signal, this.ending.signal); → ;
