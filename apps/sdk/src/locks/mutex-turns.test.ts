@@ -8,7 +8,7 @@ import { LocalMutexes, type MutexGuard } from './local-mutexes.js';
 type Caller = {
   readonly method: 'enter' | 'enterNext';
   readonly deadlineMs: number;
-  readonly abort: AbortController;
+  readonly abort: AbortController | null;
   readonly outcome: ReturnType<typeof track>;
   expected: 'waits' | 'entered' | 'refused' | 'aborted';
 };
@@ -27,12 +27,13 @@ it.each([1, 2, 3, 4, 5, 6])('admits one caller at a time, in order, unless it gi
   for (let step = 0; step < 100; step += 1) {
     const [action, chosen] = [chance(8), callers.at(-1 - chance(4))];
     if (action < 3) {
-      const [method, abort] = [chance(3) === 0 ? 'enterNext' : 'enter', new AbortController()] as const;
+      const method = chance(3) === 0 ? 'enterNext' : 'enter';
       const deadlineMs = chance(2) === 0 ? Infinity : clock.nowMs() + chance(6);
-      const outcome = track(mutexes[method]('key', deadlineMs, chance(4) === 0 ? undefined : abort.signal));
+      const abort = chance(4) === 0 ? null : new AbortController();
+      const outcome = track(mutexes[method]('key', deadlineMs, abort?.signal));
       callers.push({ method, deadlineMs, abort, outcome, expected: owner ? 'waits' : 'entered' });
       owner ??= callers.at(-1);
-    } else if (action === 3 && chosen && getEventListeners(chosen.abort.signal, 'abort').length > 0) {
+    } else if (action === 3 && chosen?.abort) {
       chosen.abort.abort(new Error('aborted'));
       if (chosen.expected === 'waits') chosen.expected = 'aborted';
     } else if (action > 4 && owner) {
@@ -47,6 +48,8 @@ it.each([1, 2, 3, 4, 5, 6])('admits one caller at a time, in order, unless it gi
     for (const each of waiting()) if (each.deadlineMs <= clock.nowMs()) each.expected = 'refused';
     expect(callers.map(seenOf).join()).toBe(callers.map(({ expected }) => expected).join());
     expect(mutexes.stateOf('key')).toBe(owner ? 'asking' : null);
+    const listening = callers.filter(({ abort }) => abort && getEventListeners(abort.signal, 'abort').length > 0);
+    expect(listening.filter(({ expected }) => expected !== 'waits')).toEqual([]);
     expect(clock.armedTimerCount).toBe(waiting().filter(({ deadlineMs }) => deadlineMs < Infinity).length);
   }
 });

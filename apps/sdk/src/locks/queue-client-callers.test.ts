@@ -1,7 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { LOCK_WAIT } from '../diagnostics/channels.js';
 import { REQUEST_TIMEOUT_MS } from '../test-support/client-world.js';
 import { refused } from '../test-support/lease-world.js';
 import { QueueWorld } from '../test-support/queue-world.js';
+import { MIN_AGE_MS } from './local-wait-reports.js';
 
 describe('a second caller of one client', () => {
   it.each([
@@ -15,6 +17,22 @@ describe('a second caller of one client', () => {
     const holder = { lease: 'lease 1', owner: 'ann', fencingToken: 7 };
     expect(second.value).toMatchObject({ code, details: { holder }, message: expect.stringContaining('this client') });
     expect([world.requests.open, world.queues.isEntryInUse({ space: 'locks', name: 'a' })]).toEqual([[], true]);
+  });
+
+  it('that gives up behind an old hold tells the cluster of it', async () => {
+    const world = new QueueWorld();
+    await world.hold();
+    await world.pass(MIN_AGE_MS);
+    await world.ask({ waitMs: 100 });
+    await world.pass(100);
+    expect(world.requests.last('lockInspect').request).toMatchObject({ name: 'a', blockersOf: 'lease 1' });
+  });
+
+  it('without waitMs has no timer but that of its reports', async () => {
+    const world = new QueueWorld();
+    await world.hold();
+    await world.ask();
+    expect(world.clock.armedTimerCount).toBe(1);
   });
 
   it('that does not wait is refused at once, and does not get the turn of a later release', async () => {
@@ -65,4 +83,13 @@ describe('a second caller of one client', () => {
     await world.requests.respond('release');
     expect(world.requests.open).toEqual(end === 'a release' ? ['lockInspect'] : ['holdReport', 'acquire']);
   });
+});
+
+it('publishes the end of each wait at the close, after which an exporter stops', () => {
+  const { queues } = new QueueWorld();
+  const errors: unknown[] = [];
+  onTestFinished(LOCK_WAIT.follow((wait) => () => void errors.push(wait.error)));
+  void queues.diagnostics.observe({ space: 'locks', name: 'a' }, () => new Promise<never>(() => undefined));
+  queues.close();
+  expect(errors).toMatchObject([{ code: 'CLIENT_CLOSED' }]);
 });

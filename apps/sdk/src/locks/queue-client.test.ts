@@ -1,6 +1,7 @@
 import { MAX_WAIT_MS } from '@latchkey/contracts';
 import { describe, expect, it, vi } from 'vitest';
 import { ClientClosedError, SessionLostError } from '../errors/latchkey-error.js';
+import { holdOfToken } from '../fencing/token-holds.js';
 import { REQUEST_TIMEOUT_MS, track } from '../test-support/client-world.js';
 import { refused } from '../test-support/lease-world.js';
 import { QueueWorld } from '../test-support/queue-world.js';
@@ -10,6 +11,11 @@ import { HoldAttempts } from './timed/hold-attempts.js';
 const KIND = { caller: 'c1' };
 const TARGET = { space: 'locks', name: 'a' } as const;
 const LAST_WORD = { session: 'lease 1', deadlineMs: Infinity, afterAllEarlier: true };
+
+async function holding(fencingToken?: number) {
+  const world = new QueueWorld();
+  return { world, entry: await world.hold({}, fencingToken) };
+}
 
 describe('a grant', () => {
   it('is asked for under the session, with the wait that is left at each repeat', async () => {
@@ -27,6 +33,13 @@ describe('a grant', () => {
       1,
       0,
     ]);
+  });
+
+  it('starts the heartbeat before anything is sent', async () => {
+    const world = new QueueWorld();
+    world.sessionNeeded.mockImplementation(() => expect(world.requests.sent).toEqual([]));
+    await world.hold();
+    expect(world.sessionNeeded).toHaveBeenCalledOnce();
   });
 
   it('of a plain lock costs no timer, during the wait or afterwards', async () => {
@@ -95,6 +108,21 @@ describe('a held entry', () => {
     expect(second.signal.reason).toBeInstanceOf(ClientClosedError);
   });
 
+  it('is found by a fence, through its token', async () => {
+    const { queues } = (await holding(2 ** 39)).world;
+    expect(holdOfToken(2 ** 39, 'a')).toBe([...queues.held][0]);
+    queues.close();
+  });
+
+  it('stays on the cluster until its release when the client stops, which refuses all waits', async () => {
+    const { world, entry } = await holding();
+    const waiting = await world.ask();
+    world.queues.stop();
+    await world.pass();
+    expect([entry.signal.reason, waiting.value]).toMatchObject([{ code: 'CLIENT_CLOSED' }, { code: 'CLIENT_CLOSED' }]);
+    expect([world.requests.open, world.queues.heldCount]).toEqual([[], 1]);
+  });
+
   it('is checked by a read, for as long as the node pushes no evictions', async () => {
     const world = new QueueWorld();
     const { requests, queues } = world;
@@ -113,6 +141,16 @@ describe('a held entry', () => {
     await world.pass(2 * WATCH_ROUND_MS);
     expect(requests.open).toEqual([]);
   });
+});
+
+it.each(['before', 'after'])('a close leaves no timer, if the watch for evictions is refused %s it', async (when) => {
+  const world = new QueueWorld();
+  world.queues.evictions.connected();
+  await world.hold();
+  if (when === 'after') world.queues.close();
+  await world.requests.respond('watchEvictions', refused('INVALID_ARGUMENT'));
+  if (when === 'before') world.queues.close();
+  expect(world.clock.armedTimerCount).toBe(0);
 });
 
 describe('a refused acquire', () => {
@@ -156,6 +194,18 @@ describe('a refused acquire', () => {
     expect(world.requests.last('release').options).toEqual(LAST_WORD);
     await world.requests.respond('release');
     expect(world.requests.open).toEqual(['acquire']);
+  });
+
+  it.each([
+    ['OUTCOME_UNKNOWN', 'UNAUTHENTICATED', 'UNAUTHENTICATED'],
+    ['OUTCOME_UNKNOWN', 'PERMISSION_DENIED', 'PERMISSION_DENIED'],
+    ['OUTCOME_UNKNOWN', 'OVERLOADED', 'UNAVAILABLE'],
+    ['INTERNAL', 'PERMISSION_DENIED', 'INTERNAL'],
+  ] as const)('with %s, caused by %s, fails with %s and removes its entry', async (code, cause, expected) => {
+    const world = new QueueWorld();
+    const outcome = await world.ask();
+    await world.requests.respond('acquire', Object.assign(refused(code), { cause: refused(cause) }));
+    expect([outcome.value, world.requests.open]).toMatchObject([{ code: expected }, ['release']]);
   });
 
   it('goes on waiting for longer than a node accepts, until its own time is over', async () => {
@@ -216,6 +266,25 @@ describe('a release', () => {
     expect(world.requests.last('release').options).toEqual({ session: 'lease 1' });
     await world.requests.respond('release', response);
     expect([released.state, world.requests.open]).toEqual([state, open]);
+  });
+
+  it('that finds no entry shows a loss that the holder had not heard of', async () => {
+    const { world, entry } = await holding();
+    void entry.release();
+    await world.requests.respond('release', refused('LOCK_NOT_HELD'));
+    expect(entry.unnoticedLoss).toMatchObject({ code: 'LOCK_NOT_HELD' });
+  });
+
+  it.each([
+    [refused('LOCK_NOT_HELD', { reason: 'maxHoldMs' }), [{ op: 'holdReport', event: 'failed' }], 'maxHoldMs'],
+    [refused('LOCK_NOT_HELD'), [], undefined],
+    [new Error('no progress'), [], undefined],
+  ])('tells the cluster of an overrun, and of no other reason to give up (%#)', async (reason, reports, endReason) => {
+    const { world, entry } = await holding();
+    entry.giveUp(reason);
+    const sent = world.requests.sent.map(({ request }) => request);
+    expect(sent).toMatchObject([{ op: 'acquire' }, ...reports, { op: 'release' }]);
+    expect(Object(sent.at(-1)).endReason).toBe(endReason);
   });
 
   it('sends nothing if the session is lost while the signal is heard', async () => {

@@ -17,6 +17,7 @@ export class QueueWorld {
   readonly requests = new ManualRequests();
   readonly sessions: KeptLease[] = [];
   readonly releaseAbandoned = vi.fn<QueueClientParts['abandoned']['release']>();
+  readonly sessionNeeded = vi.fn<() => void>();
   readonly queues: QueueClient;
   readonly #leases = new LeaseWorld();
 
@@ -26,7 +27,7 @@ export class QueueWorld {
     this.queues = new QueueClient({
       ...{ clock, requests: this.requests.port, watches: Object({ room: 1 }), instance: null },
       ...{ work: new StartedWork(), sleeps: new Sleeps(clock), mutexes: new LocalMutexes(clock) },
-      ...{ sessionNeeded: () => undefined, whyUnanswered: () => 'no node' },
+      ...{ sessionNeeded: this.sessionNeeded, whyUnanswered: () => 'no node' },
       abandoned: { has: () => false, release: this.releaseAbandoned },
       sessions: {
         get live() {
