@@ -178,6 +178,12 @@ it('gives the site the real names, and the files that its commands fetch', () =>
 
 it('gives the chart the published image', async () => {
   const chart = built('chart', `latchkey-${version}.tgz`);
-  const { stdout } = await checkout.run('helm', ['template', 'latchkey', chart, '--set', 'storage.type=embedded']);
+  const { stdout } = await checkout.run('helm', [
+    'template',
+    'latchkey',
+    chart,
+    '--set',
+    'tls.enabled=false,storage.type=embedded',
+  ]);
   expect(stdout).toContain(`image: "${NAMES.IMAGE}:${version}"`);
 });

@@ -50,7 +50,7 @@ describe('a node that created its cluster alone, and whose settings name no othe
     await allVote();
   });
 
-  it('exits when a member gets through only after it has created a second cluster', async () => {
+  it('exits when a member gets through only after it has created a second cluster', { tags: ['posix'] }, async () => {
     await cluster.settled();
     for (const id of JOINERS) cluster.pauseNode(id);
     await cluster.kill('n1');
