@@ -54,6 +54,14 @@ it('ends the watch of a revoked token before it shows a write of the same entry'
   expect(seen).toEqual(['created', 'events', 'ended']);
 });
 
+it('accepts the token of a login', async () => {
+  const node = await new LoneNode().start({ bootstrapToken: ADMIN_TOKEN });
+  const terms = { identity: 'ci:job', roles: [], ttlMs: 60_000 };
+  const { token } = await node.settle(node.service.logins.login({ terms, issuer: 'ci', isCallerOf: () => false }));
+  const { access } = node.service;
+  expect(access.identityOf(await access.authenticate({ token }))).toBe('ci:job');
+});
+
 it.each(['onApply', 'onReplaced'] as const)('announces a revocation that comes by %s', (event) => {
   const { access, log, node } = setUp();
   const listener = vi.fn();

@@ -233,6 +233,25 @@ describe('listeners', () => {
     changes.stop();
   });
 
+  it('hear of the expiry of a login only while it is in use, and of none after the stop', async () => {
+    const { access, apply, clock, changes } = setUp();
+    const signIn = (ttlMs: number): Principal => {
+      const { credential } = principalOf({ token: `${ttlMs}` });
+      apply({ type: 'authLogin', isExtension: false, credential, identity: 'ci:a', issuer: 'ci', roles: [], ttlMs });
+      return { credential };
+    };
+    const [unused, first, second, last] = [signIn(100), signIn(200), signIn(300), signIn(400)];
+    const heard: unknown[] = [];
+    const validCount = (): number => [second, first].filter((login) => access.denial(login) === null).length;
+    access.onChange(() => heard.push(validCount()));
+    expect([validCount(), clock.armedTimerCount]).toEqual([2, 1]);
+    await clock.advance(350);
+    expect([heard, access.denial(unused)?.code]).toEqual([[1, 0], 'UNAUTHENTICATED']);
+    changes.stop();
+    apply(revoke(APP));
+    expect([access.denial(last), clock.armedTimerCount]).toEqual([null, 0]);
+  });
+
   it('hear of each expiry, also after a jump of the clock', async () => {
     const { access, apply, clock, changes } = setUp();
     const tokens = [1_200, 700, 1e6, 2e6].map((ttlMs) => ({ ttlMs, ...principalOf({ token: `${ttlMs}` }) }));

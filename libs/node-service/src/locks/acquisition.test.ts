@@ -30,6 +30,33 @@ describe('acquiring a lock', () => {
     ]);
   });
 
+  it('that is free, but promised to an earlier request for two locks, says so', () => {
+    const { ask } = world();
+    const tryFor = (name: string, ...otherNames: string[]) =>
+      ask(WAITER, { name, otherNames, caller: 'late', waitMs: 0 }).answers.map(
+        (answer) => 'failed' in answer && [answer.failed.code, answer.failed.details['waiting']],
+      );
+    ask(HOLDER, { name: 'held', caller: 'holder' });
+    ask(HOLDER, { name: 'promised', otherNames: ['held'], caller: 'early' });
+    const [awaited, held] = [[['LOCK_HELD', true]], [['LOCK_HELD', undefined]]];
+    expect([tryFor('promised'), tryFor('free', 'promised'), tryFor('held')]).toEqual([awaited, awaited, held]);
+    expect([tryFor('held', 'promised'), tryFor('promised', 'held')]).toEqual([held, awaited]);
+  });
+
+  it.each([
+    ['UNAUTHENTICATED', true, true],
+    ['UNAUTHENTICATED', false, false],
+    ['PERMISSION_DENIED', true, false],
+  ] as const)('after %s, with signsInAgain %s, keeps its place: %s', async (code, signsInAgain, isKept) => {
+    const { clock, log, rights, acquire, ask } = world();
+    acquire(HOLDER);
+    const { acquisition, answers } = ask(WAITER, { signsInAgain });
+    rights.denial = errorBody(code, 'denied');
+    acquisition.recheck();
+    await clock.settle();
+    expect([codeOf(answers), log.machine.queueEntry('locks', NAME, WAITER) !== null]).toEqual([[code], isKept]);
+  });
+
   it('waits its turn and is told once', () => {
     const { waiters, acquire, release } = world();
     acquire(HOLDER);

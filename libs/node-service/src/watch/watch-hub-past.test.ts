@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import { PastValues } from '../cluster/history/past-values.js';
 import { ColdLog, longValue } from '../test-support/cold-log.js';
 import type { WatchSink } from './watch.js';
-import { MAX_READING_WATCHES, WatchHub } from './watch-hub.js';
+import { MAX_READING_WATCHES, WatchHub, type WatchHubOptions } from './watch-hub.js';
 
 /** More revisions than one slice of history has. */
 const MANY = 600;
@@ -31,11 +31,11 @@ class Reader implements WatchSink {
   }
 }
 
-function world() {
+function world(options: Pick<WatchHubOptions, 'shown'> = {}) {
   const clock = new VirtualClock();
   const log = new ColdLog();
   const past = new PastValues({ reader: log.machine, readRows: log.readRows, onCorrupt: () => undefined });
-  const hub = new WatchHub({ clock, reader: log.machine, past });
+  const hub = new WatchHub({ clock, reader: log.machine, past, ...options });
   log.onApply((result) => hub.applied(result));
   const watch = (fromRevision: number | null, withPrevious = false) => {
     const sink = new Reader();
@@ -64,6 +64,18 @@ function closeGate(log: ColdLog): () => void {
   });
   return open;
 }
+
+it('gives a watch only what may be shown of a record, whether that is stored, in memory or new', async () => {
+  const { clock, log, watch } = world({ shown: (record) => ({ ...record, value: Uint8Array.of(0) }) });
+  for (let count = 0; count < 2; count += 1) log.put('a/1');
+  log.save();
+  log.put('a/2');
+  const watches = [2, 4, null].map((fromRevision) => watch(fromRevision));
+  await clock.settle();
+  log.put('a/3');
+  await clock.settle();
+  expect(watches.map(({ sink }) => sink.puts.map(([, firstByte]) => firstByte))).toEqual([[0, 0, 0, 0], [0, 0], [0]]);
+});
 
 describe('a watch that begins where values are not in memory any more', () => {
   it('gets all of them in order, then goes on with what comes, without a gap or a repetition', async () => {

@@ -96,6 +96,22 @@ describe('a watch that keeps up', () => {
     expect(clients[0]?.seen).toEqual(['progress']);
   });
 
+  it('is told only the progress that is news, if its client asks for that', async () => {
+    const world = new SteppedHub();
+    const clients = [true, false].map((wantsOnlyNews) =>
+      world.open({}, Object.assign(new Client(), { wantsOnlyNews })),
+    );
+    for (const name of [null, 'a', 'b', null]) {
+      if (name !== null) world.write(name);
+      await world.settle();
+      await world.advance(PROGRESS_INTERVAL_MS);
+    }
+    expect(clients.map(({ seen }) => seen)).toEqual([
+      [2, 'progress'],
+      ['progress', 2, 'progress', 'progress', 'progress'],
+    ]);
+  });
+
   it.each([
     [[], false],
     [[null], true],

@@ -29,6 +29,7 @@ it.each<readonly [what: string, allowed: readonly string[], command: Command]>([
   ['take two locks, one outside the role', [], lockEnter('a b', 1)],
   ['release a plain lock outside the role', ['owner'], leave('b', 1)],
   ['release a lock outside the role', ['owner'], lockLeave('b', 1)],
+  ['release a lock at its limit', ['owner'], { type: 'lockOverrun', name: 'a', leaseId, caller: undefined }],
   ['end a plain wait', ['owner', 'node'], leave('a', 1, true)],
   ['end a wait', ['owner', 'node'], lockLeave('a', 1, 'c', true)],
   ['end a timed hold', ['owner'], { type: 'timedEnd', leaseId }],

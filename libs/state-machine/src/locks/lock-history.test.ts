@@ -22,6 +22,19 @@ it.each<readonly [what: string, commands: readonly Command[], holds: readonly Pa
     [{ reason: 'expired' }],
   ],
   [
+    'the release of a plain lock at its limit',
+    [enter('a', 1), { type: 'lockOverrun', name: 'a', leaseId: lease(1), caller: undefined }],
+    [{ reason: 'maxHoldMs' }],
+  ],
+  [
+    'the release of only one caller at its limit',
+    [
+      ...['c', 'd'].map((caller) => lockEnter('a', 1, { caller, mode: 'shared' })),
+      { type: 'lockOverrun', name: 'a', leaseId: lease(1), caller: 'd' },
+    ],
+    [{ reason: 'maxHoldMs', entryId: { space: 'locks', name: 'a', leaseId: lease(1), caller: 'd' } }],
+  ],
+  [
     'one hold for a timed lock that had to wait, from its grant',
     [enter('a', 2), timedEnter('a', 1, 11), leave('a', 2), timedEnter('a', 1, 11), expire(lease(11))],
     [{ fromMs: 1_700_000_000_003 }, { fromMs: 1_700_000_000_005, fromRevision: 4, ttlMs: 5_000 }],

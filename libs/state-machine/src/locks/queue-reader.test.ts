@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../commands.js';
 import { MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
+import { BEHAVIOURS } from '../migrations/behaviour-flags.js';
+import { SINCE } from '../migrations/rules.js';
 import type { StateMachine } from '../state-machine.js';
 import { compact, del, enter, evict, grant, lease, leave, put, revoke } from '../test-support/commands.js';
 import { expire, lockEnter, lockLeave, timedEnter } from '../test-support/lock-commands.js';
-import { restored, RowStore } from '../test-support/row-store.js';
+import { restored, RowStore, rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
 
 const READ = { mode: 'shared' } as const;
@@ -189,6 +191,18 @@ it.each(['locks', 'elections'] as const)('has a time of the grant to a waiter in
   const state = after({ ...enter('a', 1), space }, { ...enter('a', 2), space }, revoke(1));
   const details = [1, 2].map((number) => state.queueKeyDetails(`${space}/a/${lease(number)}`));
   expect(details).toMatchObject([null, { fencingToken: 3, grantedAtMs: expect.any(Number) }]);
+});
+
+it.each([
+  ['elections', SINCE.electionTimes, true],
+  ['elections', BEHAVIOURS.timedLocks, false],
+  ['locks', SINCE.electionTimes, false],
+] as const)('stores the time of an immediate grant in %s under behaviour %i: %s', (space, behaviour, isStored) => {
+  const machine = new TestMachine();
+  machine.behaviour = behaviour;
+  machine.run(grant(1), { ...enter('a', 1), space });
+  const copy = restored(rowsOf(machine.state), { index: machine.state.lastApplied, term: 1 });
+  expect(copy.queueKeyDetails(`${space}/a/${lease(1)}`)?.grantedAtMs).toEqual(isStored ? expect.any(Number) : null);
 });
 
 it('does not take a lock delay for a timed hold', () => {

@@ -42,6 +42,7 @@ const ENABLE_AUTH: Command = {
   node: '',
 };
 
+const overrun = (caller: string | undefined): Command => ({ type: 'lockOverrun', name: 'a', leaseId: SESSION, caller });
 const timesOf = (preview: LeasePreview, id = SESSION): unknown[] => [preview.ttlMsOf(id), preview.leastMsOf(id)];
 
 function following(...saved: Command[]): { machine: TestMachine; preview: LeasePreview } {
@@ -56,6 +57,8 @@ describe('the grant with token 2, in the checkpoint or in the tail', () => {
     ['a lock that a cancelled wait names', lockEnter('a', 1), [lockLeave('a', 1, 'c', true)], true],
     ['a lock that another caller leaves', lockEnter('a', 1), [lockLeave('a', 1, 'd')], true],
     ['a lock that is released', lockEnter('a', 1), [lockLeave('a', 1)], false],
+    ['a lock that reaches its limit', lockEnter('a', 1), [overrun('c')], false],
+    ['a plain lock that reaches its limit', enter('a', 1), [overrun(undefined)], false],
     ['a lock that a timed hold may take over', lockEnter('a', 1), [timedEnter('a', 1, 11)], false],
     ['a put into a queue', put(KEY, '', OWN), [], true],
     ['a put into an election', put(ELECTION_KEY, '', OWN), [], true],

@@ -1,6 +1,7 @@
 sources:
   - libs/replica/src/copies/copy-watch.ts
   - libs/replica/src/copies/roll-call.ts
+  - libs/replica/src/copies/settle-origin.ts
   - libs/replica/src/copies/signs.ts
   - libs/replica/src/copies/store-memory.ts
   - libs/replica/src/copies/verdict.ts
@@ -19,9 +20,6 @@ accepted:
     - equivalent: The error is caught, and gives the same answer.
       mutants:
         - (await session.readFacts())?.owner → (await session.readFacts()).owner
-    - equivalent: The ids differ only for a new history, whose id no recorded origin has.
-      mutants:
-        - facts.storeId === origin.storeId → true
     - equivalent: Without a change or a loss, neither field affects the verdict.
       mutants:
         - "{ witnesses: 'none' as const, predecessor: null } → {}"
@@ -44,3 +42,7 @@ accepted:
       mutants:
         - facts.term > end.term → true
         - facts.term > end.term → facts.term >= end.term
+  libs/replica/src/copies/settle-origin.ts:
+    - equivalent: The ids differ only for a new history, whose id no recorded origin has.
+      mutants:
+        - facts.storeId === origin.storeId → true
