@@ -233,6 +233,15 @@ describe('listeners', () => {
     changes.stop();
   });
 
+  it('hear nothing of a token that never expires', async () => {
+    const { access, clock } = setUp();
+    const listener = vi.fn<() => void>();
+    access.onChange(listener);
+    expect(access.denial(APP)).toBeNull();
+    await clock.advance(1_000);
+    expect(listener).not.toHaveBeenCalled();
+  });
+
   it('hear of the expiry of a login only while it is in use, and of none after the stop', async () => {
     const { access, apply, clock, changes } = setUp();
     const signIn = (ttlMs: number): Principal => {

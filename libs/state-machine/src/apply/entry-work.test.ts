@@ -39,6 +39,7 @@ it.each<readonly [what: string, work: number, before: readonly Command[], entry:
   ['the end of a lease with keys', 4, times(3, (index) => put(`k${index}`, '', { leaseId })), [revoke(1)]],
   ['the end of a session with outcomes', 4, times(3, () => put('k', '')), [revoke(3)]],
   ['three releases', 3, [], [leave('a', 1), lockLeave('a', 1), evict('a')]],
+  ['three releases at their limit', 3, [], times(3, () => ({ type: 'lockOverrun', name: 'a', leaseId, caller: 'c' }))],
   ['a plain request beside waiters', 2, waiters(5), [enter('a', 2)]],
   ['a request for two locks beside waiters', 3, waiters(5), [lockEnter('a b', 2)]],
   ['a nested request, which may visit every waiter', 6, waiters(5), [NESTED]],

@@ -190,6 +190,23 @@ describe('the state of access', () => {
     expect(shown()).toEqual(['b', 'b', 'c', 0, 2, 1]);
   });
 
+  it('forgets the owner of a lease that has ended', () => {
+    const auth = new AuthState();
+    auth.ownLease(lease(1), 'a');
+    auth.endLease(lease(1));
+    expect([auth.leaseOwner(lease(1)), auth.leaseCountOf('a')]).toEqual([undefined, 0]);
+  });
+
+  it('shows the audit entries of an entry only once that is finished', () => {
+    const { id: _id, ...entry } = new Cluster().enable().state.auth.audit.entries()[0] ?? expect.fail('no entry');
+    const auth = new AuthState();
+    auth.freeze();
+    auth.audit.add('administration', entry);
+    expect(auth.reader.audit.entries()).toHaveLength(0);
+    auth.thaw();
+    expect(auth.reader.audit.entries()).toHaveLength(1);
+  });
+
   it('lets the cluster itself do anything', () => {
     const { auth } = new Cluster().enable().state;
     expect([auth.actor('(cluster)', Infinity)?.permissions.isAdmin, auth.grantsOf('a'), auth.isSpent('t:a')]).toEqual([

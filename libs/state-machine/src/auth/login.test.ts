@@ -55,6 +55,19 @@ describe('a login', () => {
     ]);
   });
 
+  it('counts among the credentials of its identity only until it expires', () => {
+    const cluster = new Cluster().enable();
+    cluster.as('admin', login('x'));
+    expect([0, Infinity].map((atMs) => [...cluster.state.auth.actorsOf('ci:job', atMs)].length)).toEqual([1, 0]);
+  });
+
+  it('sets the issuer of all identities of its rule, and of no others', () => {
+    const cluster = new Cluster().enable();
+    cluster.as('admin', login('x', { issuer: 'former' }));
+    cluster.as('admin', login('y', { identity: 'ci:other', issuer: 'present' }));
+    expect(['ci:job', 'pods:job'].map(cluster.state.auth.issuerOf)).toEqual(['present', undefined]);
+  });
+
   it('loses a deleted role at once', () => {
     const cluster = new Cluster().enable();
     for (const command of [login('x'), role('delete', 'a'), login('x', EXTEND)])

@@ -27,6 +27,11 @@ it.each<readonly [what: string, commands: readonly Command[], holds: readonly Pa
     [{ reason: 'maxHoldMs' }],
   ],
   [
+    'the release of the default caller at its limit, by a command that names none',
+    [lockEnter('a', 1, { caller: '0' }), { type: 'lockOverrun', name: 'a', leaseId: lease(1), caller: undefined }],
+    [{ reason: 'maxHoldMs' }],
+  ],
+  [
     'the release of only one caller at its limit',
     [
       ...['c', 'd'].map((caller) => lockEnter('a', 1, { caller, mode: 'shared' })),

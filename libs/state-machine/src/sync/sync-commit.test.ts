@@ -209,6 +209,7 @@ describe('a commit and roll-outs', () => {
   it.each<[Values, Options, string]>([
     [{ y: '1' }, {}, 'ok'],
     [{ 'limits/x': '1' }, {}, 'ROLLOUT_RUNNING'],
+    [{ 'limits/x/below': '1' }, {}, 'ROLLOUT_RUNNING'],
     [{ limits: '1' }, { source: 'other' }, 'ROLLOUT_RUNNING'],
     [{}, { source: 'other', marks: [mark('adopt', 'y'), mark('adopt', 'limits/x/below')] }, 'ROLLOUT_RUNNING'],
     [{}, { source: 'other', marks: [mark('inherit', 'limits')] }, 'ROLLOUT_RUNNING'],
@@ -231,6 +232,12 @@ describe('a commit and roll-outs', () => {
       ['ROLLOUT_RUNNING', 1],
       ['ok', 1],
     ]);
+  });
+
+  it("may write a key of a person's roll-out", () => {
+    const machine = new Synced().join(1);
+    machine.do(starting({ 'limits/x': '1' }));
+    expect(machine.sync({ 'limits/x': '2' })).toBe('ok');
   });
 
   it('lists a passed check only for a checked commit with writes', () => {

@@ -36,6 +36,13 @@ accepted:
     - equivalent: Only narrows the type. A credential's roles exist, and the change of a role has its grants.
       mutants:
         - '[] → ["Stryker was here"] (2)'
+    - speed: Only writes the same row again.
+      mutants:
+        - this.issuerOf(identity) !== issuer → true
+    - speed: Only a cache.
+      mutants:
+        - this.#permissionsByRoles.set(roleList, permissions); → ;
+        - this.#actors.set(credential, actor); → ;
   libs/state-machine/src/auth/last-admin.ts:
     - equivalent: Only narrows the type. A credential's roles exist, and the change of a role has its grants.
       mutants:
@@ -75,3 +82,7 @@ accepted:
     - equivalent: Only narrows the type. One command has one outcome.
       mutants:
         - outcomes[0]?.type → outcomes[0].type
+  libs/node-service/src/auth/access-changes.ts:
+    - speed: Only sets the timer again for the same expiry.
+      mutants:
+        - expiresAtMs >= this.nextMs → expiresAtMs > this.nextMs
