@@ -134,7 +134,9 @@ describe('a takeover', () => {
     database = new SimulatedDatabase(clock);
     database.whyRunIsUnknown = 'denied';
     expect(await outcomeOf(newcomer().takeOver())).toBe('continues');
-    expect(await outcomeOf(newcomer().takeOver())).toBe('jump');
+    const successor = newcomer();
+    expect(await outcomeOf(successor.takeOver())).toBe('jump');
+    expect(successor.warnings).toContainEqual(expect.stringContaining('denied, so tokens jump'));
     await moveTo('server');
     database.whyRunIsUnknown = 'denied';
     expect(await outcomeOf(newcomer().takeOver())).toBe('new history');

@@ -2,6 +2,7 @@
 import { logIndex, nodeId, term, type Membership } from '@latchkey/raft';
 import type { FoundCopy } from '@latchkey/replica';
 import {
+  AttachedKeys,
   BEHAVIOURS,
   clockRevision,
   CorruptStateRows,
@@ -15,7 +16,7 @@ import {
   type Command,
   type StateMeta,
 } from '@latchkey/state-machine';
-import { describe, expect, it, vi, type MockInstance } from 'vitest';
+import { describe, expect, it, onTestFinished, vi, type MockInstance } from 'vitest';
 import { renewStore } from '../../../apps/server/src/copies/renew-store.js';
 import { storeRepairs } from '../../../apps/server/src/copies/store-repairs.js';
 import { grant, lease, put } from '../../../libs/state-machine/src/test-support/commands.js';
@@ -172,6 +173,15 @@ describe('a copy is left as it is', () => {
     const renewal = { nodeId: NODE_ID, clock: copy.clock, verdict: LOCKS_END };
     const renewing = renewStore(copy.database.stores(), { ...renewal, revisionAbove: () => 1 });
     await expect(renewing).rejects.toBeInstanceOf(CorruptStateRows);
+    expect(copy.database.disk.checkpoint).toBeNull();
+  });
+
+  it('if the new state would keep a key of an ended lease, which only its last row shows', async () => {
+    const copy = new Copy();
+    copy.write(9, ...WORKLOAD);
+    const noting = vi.spyOn(AttachedKeys.prototype, 'note').mockReturnValue();
+    onTestFinished(() => noting.mockRestore());
+    await expect(copy.renew({ verdict: LOCKS_END })).rejects.toThrow('which does not live');
     expect(copy.database.disk.checkpoint).toBeNull();
   });
 

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { RESCUING } from '../cluster/store/rescue.js';
 import { failure, loading, serving } from './test-support/election-world.js';
 
 describe('a corrupt store', () => {
@@ -43,6 +44,29 @@ describe('a corrupt store', () => {
     world.beatError = null;
     world.list('rival', { state: 'active' });
     expect(await rescued?.confirm()).toBe(false);
+  });
+
+  it('gets no client before the former node has taken its place, and the log says so', async () => {
+    const world = await serving();
+    world.node.fail(failure('corrupt'));
+    await world.clock.advance(1_000);
+    world.node.store = 'unloadable';
+    const wasRescued = new Set<boolean>();
+    vi.spyOn(world.host, 'route').mockImplementation(({ type }) => {
+      if (type !== 'hold') wasRescued.add(world.node.rescued !== null);
+    });
+    await world.loaded();
+    expect([...wasRescued]).toEqual([true]);
+    expect(world.logs).toContain(RESCUING);
+  });
+
+  it('keeps no former node running once the process resigns', async () => {
+    const world = await serving();
+    world.node.fail(failure('corrupt'));
+    await world.clock.advance(1_000);
+    void world.election.resign();
+    await world.clock.advance(1);
+    expect(world.nodes[0]?.calls).toEqual(['start', 'retire', 'stop']);
   });
 
   it.each([

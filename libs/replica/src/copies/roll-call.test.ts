@@ -36,6 +36,14 @@ it.each([
   expect(active.result(QUESTION)).toMatchObject({ witnesses });
 });
 
+it('does not wait for a process that has left the roster at home', () => {
+  const rollCall = new RollCall();
+  rollCall.compared('old');
+  rollCall.take(WITH_THIRD, 'store', 0);
+  rollCall.take(viewOf(listed('a', { report: rollCall.report })), 'store', 1_000);
+  expect(rollCall.result({ ...QUESTION, place: 'old' })).toMatchObject({ patienceMs: 0 });
+});
+
 it('does not vouch for an owner without standbys', () => {
   const standby = afterSeeing(viewOf(listed('b')));
   standby.take(viewOf(listed('b', { report: standby.report })), null, 0);

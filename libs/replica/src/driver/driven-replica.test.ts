@@ -128,6 +128,31 @@ describe('a node that does not run', () => {
 });
 
 describe('a running node', () => {
+  it('connects to its peers once its transport has started, however long that takes', async () => {
+    const { replica, transport, clock } = new ScriptedReplica();
+    vi.spyOn(transport, 'start').mockImplementation(() => new Promise((resolve) => clock.setTimer(1, resolve)));
+    watch(replica.start());
+    await clock.settle();
+    expect(transport.peers).toBeNull();
+    await clock.advance(1);
+    expect(transport.peers?.map(({ id }) => id)).toEqual([N2, N3]);
+    expect(replica.driver.parts.roster.membership).not.toBeNull();
+  });
+
+  it('sends a request to its leader without waiting for other work', async () => {
+    const node = await followingReplica();
+    watch(node.replica.askLeader(textCommand('a')));
+    await node.clock.settle();
+    expect(node.sentOf('leaderRequest')).toHaveLength(1);
+  });
+
+  it('ends a wait for an index in time without other work', async () => {
+    const node = await startedReplica();
+    const wait = watch(node.replica.waitForApplied(logIndex(1), 10));
+    await node.clock.advance(11);
+    expect(wait.state).toMatch(/^OUTCOME_UNKNOWN/);
+  });
+
   it('passes its calls and the events of its transport on', async () => {
     const node = await followingReplica();
     const [action, { handlers }] = [vi.fn(), node.transport];

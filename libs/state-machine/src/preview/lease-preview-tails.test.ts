@@ -21,6 +21,7 @@ import {
 import { lockEnter, lockLeave, timedEnter } from '../test-support/lock-commands.js';
 import { after, previewOf, retime } from '../test-support/previews.js';
 import { rowsOf } from '../test-support/row-store.js';
+import { issue } from '../test-support/secured-machine.js';
 import { TestMachine } from '../test-support/test-machine.js';
 import { LeasePreview, PREVIEW_SECTIONS } from './lease-preview.js';
 import { QueueActivity } from './queue-activity.js';
@@ -177,6 +178,15 @@ describe('a timed hold', () => {
     expect([...after([], [grant(2), revoke(2), ...started]).renewable()]).toEqual([SESSION, HOLD]);
     expect([HOLD, lease(12)].map((id) => after([], started).isHold(id))).toEqual([true, false]);
   });
+
+  it('counts among the leases if its entry is the last of the tail', () => {
+    expect(after([grant(1)], [timedEnter('a', 1, 11)]).reader.leaseCount).toBe(2);
+  });
+
+  it('is listed as renewable exactly if its TTL is given, whichever is asked first', () => {
+    const preview = after([], [timedEnter('a', 1, 11)]);
+    expect([...preview.renewable()].includes(HOLD)).toBe(preview.ttlMsOf(HOLD) !== null);
+  });
 });
 
 describe('a command that may be a repeat without effect', () => {
@@ -204,6 +214,13 @@ describe('with authentication', () => {
       [null, 10_000],
       [20_000, 20_000],
     ]);
+  });
+
+  it('a timed hold that is refused leaves no lease, even if its token is issued later', () => {
+    const { machine, preview } = following(grant(1), ENABLE_AUTH);
+    machine.apply({ type: 'none', credential: 't:late' }, [timedEnter('a', 1, 11)]);
+    machine.apply({ type: 'none', credential: 'admin' }, [issue('late', { roles: ['admin'] })]);
+    expect([preview.reader.auth.stored('t:late')?.identity, ...timesOf(preview, HOLD)]).toEqual(['late', null, null]);
   });
 
   it('a grant that is refused leaves no lease, however often it comes', () => {

@@ -104,6 +104,16 @@ describe('the segments of a log', () => {
     expect(store.disk.head).toBe(head);
   });
 
+  it('go after a compaction even if a recovery has written them', async () => {
+    const store = await written(1);
+    await store.load();
+    const recovered = (store.disk.head.segments ?? []).map(({ id }) => segmentName(id));
+    for (const index of [2, 3]) await store.append(index);
+    await store.log.compact(baseAt(2));
+    expect(recovered).toHaveLength(2);
+    expect(await store.log.removeUnused()).toEqual(expect.arrayContaining(recovered));
+  });
+
   it('take over from the older entries only once those are compacted', async () => {
     const store = new Store({ ...emptyHead(), lastIndex: 2 });
     await store.load();

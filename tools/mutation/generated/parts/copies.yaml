@@ -46,3 +46,6 @@ accepted:
     - equivalent: The ids differ only for a new history, whose id no recorded origin has.
       mutants:
         - facts.storeId === origin.storeId → true
+    - equivalent: No store is at a place of that name.
+      mutants:
+        - '[] → ["Stryker was here"]'

@@ -7,6 +7,7 @@ tests:
   - libs/state-machine/src/mvcc/entry-memory
   - libs/state-machine/src/mvcc/key-space
   - libs/state-machine/src/mvcc/revision-gaps
+  - libs/state-machine/src/mvcc/history-eviction.test
 accepted:
   libs/state-machine/src/apply/comparisons.ts:
     - speed: A single key is also a range.
@@ -57,3 +58,9 @@ accepted:
         - '!isOnly → true'
         - dropped.length > 0 → true
         - dropped.length > 0 → dropped.length >= 0
+    - speed: Without it, the index copies each chunk once more than it needs to.
+      mutants:
+        - this.#versions.thaw(); → ;
+    - speed: Only fixes the rows of a captured checkpoint earlier. Until then, it keeps at most one version of each key.
+      mutants:
+        - this.#changes.swept(); → ;
