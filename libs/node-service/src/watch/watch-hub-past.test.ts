@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { WatchMessage } from '@latchkey/contracts';
 import { LogStoreError } from '@latchkey/replica';
 import { prefixRange, revision } from '@latchkey/state-machine';
@@ -75,6 +75,18 @@ it('gives a watch only what may be shown of a record, whether that is stored, in
   log.put('a/3');
   await clock.settle();
   expect(watches.map(({ sink }) => sink.puts.map(([, firstByte]) => firstByte))).toEqual([[0, 0, 0, 0], [0, 0], [0]]);
+});
+
+it('gives a watch what was applied just before a snapshot, whose history lacks that', async () => {
+  const { clock, log, hub, watch } = world();
+  const { sink } = watch(null);
+  log.put('a/1');
+  vi.spyOn(hub, 'applied').mockReturnValue();
+  for (let count = 0; count < 2; count += 1) log.put('a/1');
+  log.apply([{ type: 'compact', revision: revision(4) }]);
+  hub.replaced();
+  await clock.settle();
+  expect([sink.puts, sink.messages.at(-1)]).toMatchObject([puts(2, 2), { error: { code: 'COMPACTED' } }]);
 });
 
 describe('a watch that begins where values are not in memory any more', () => {
@@ -175,6 +187,21 @@ describe('a watch that begins where values are not in memory any more', () => {
     await clock.settle();
     await clock.settle();
     for (const { sink } of old) expect(sink.puts).toEqual(puts(2, 6));
+  });
+
+  it('gets them once after a wait for its turn, though others catch up while they are read', async () => {
+    const { clock, log, watch } = worldWithPast();
+    const openFirst = closeGate(log);
+    const last = Array.from({ length: MAX_READING_WATCHES + 1 }, () => watch(2)).at(-1);
+    await clock.settle();
+    const openSecond = closeGate(log);
+    openFirst();
+    await clock.settle();
+    watch(5);
+    await clock.settle();
+    openSecond();
+    await clock.settle();
+    expect(last?.sink.puts).toEqual(puts(2, 5));
   });
 
   it('keeps nobody waiting whose client does not read while it has its turn', async () => {

@@ -1,6 +1,6 @@
 import { LogStoreError } from '@latchkey/replica';
 import { key, prefixRange, singleKey, type ApplyResult } from '@latchkey/state-machine';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { PastValues } from '../cluster/history/past-values.js';
 import { EventBatch } from './event-batch.js';
 import { MAX_HOLD_MS, MAX_LARGE_SEND_BYTES } from './large-sends.js';
@@ -49,6 +49,17 @@ describe('a watch that keeps up', () => {
     expect(client.watch.behindSinceMs).toBeNull();
     await world.advance(PROGRESS_INTERVAL_MS);
     expect(client.seen).toEqual([2]);
+  });
+
+  it('on a range is matched no more once it is closed', async () => {
+    const world = new SteppedHub();
+    const matching = vi.spyOn(EventBatch.prototype, 'matching');
+    onTestFinished(() => matching.mockRestore());
+    world.open({ range: prefixRange('b') });
+    world.hub.remove(world.open().watch);
+    world.write();
+    await world.settle();
+    expect(matching).not.toHaveBeenCalled();
   });
 
   it('is matched only against writes that can concern it', async () => {

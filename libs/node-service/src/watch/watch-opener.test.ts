@@ -1,4 +1,5 @@
 import { errorBody, type ErrorBody, type WatchRequest } from '@latchkey/contracts';
+import { key, singleKey } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { NO_LEADER } from '../leases/lessor/test-support/local-log.js';
 import { Client, SteppedHub } from './test-support/stepped-hub.js';
@@ -34,6 +35,10 @@ function setUp(hasQuotas = true) {
 }
 
 describe('opening a watch', () => {
+  it('needs the permission to read its range', () => {
+    expect(needsOfWatch({ range })).toEqual([{ permission: 'read', range: singleKey(key('a')) }]);
+  });
+
   it.each([true, false])('from now on leaves out what was acknowledged before, with quotas %s', async (hasQuotas) => {
     const { world, open, readBarrier } = setUp(hasQuotas);
     const clients = [await open(), await open({ fromRevision: 2, previous: true })];

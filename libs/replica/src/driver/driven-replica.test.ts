@@ -1,4 +1,4 @@
-import { logIndex, readId } from '@latchkey/raft';
+import { logIndex, nodeId, readId, term } from '@latchkey/raft';
 import { MemoryDisk, MemoryIdentityStore } from '@latchkey/storage-memory';
 import { describe, expect, it, vi } from 'vitest';
 import { ENTRY_OVERHEAD_BYTES, MAX_APPLIED_WAITERS, STOP_STORE_WAIT_MS } from '../limits.js';
@@ -137,6 +137,20 @@ describe('a running node', () => {
     await clock.advance(1);
     expect(transport.peers?.map(({ id }) => id)).toEqual([N2, N3]);
     expect(replica.driver.parts.roster.membership).not.toBeNull();
+  });
+
+  it('that has founded its cluster alone connects to a caller, but takes no message of Raft from it', async () => {
+    const node = await startedReplica();
+    const [caller, { driver }] = [nodeId('n4'), node.replica];
+    const standing = { needsCallers: true, initialMembership: { voters: [N1] } };
+    const message = { type: 'raft', message: { type: 'voteResponse', term: term(1), voteGranted: true } } as const;
+    Object.assign(driver, { identity: { standing } });
+    node.transport.handlers?.onCaller?.(caller);
+    for (const from of [caller, N2]) node.transport.handlers?.onMessage(from, message);
+    Object.assign(driver, { identity: null });
+    await node.clock.settle();
+    expect(node.transport.peers?.map(({ id }) => id)).toContain(caller);
+    expect(node.core.inputsOf('message')).toMatchObject([{ from: N2 }]);
   });
 
   it('sends a request to its leader without waiting for other work', async () => {

@@ -1,7 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Command } from '../commands.js';
 import { MAX_VALUE_BYTES } from '../limits.js';
 import { SECTIONS } from '../rows/state-rows.js';
+import { Sessions } from '../sessions/sessions.js';
 import { enter, grant, lease, put, readPrefix, revoke, txn } from '../test-support/commands.js';
 import { rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
@@ -23,6 +24,15 @@ it('hashes cached outcomes and acknowledgements in the same way in every build',
   machine.withKey('k', put('a', ''));
   machine.withKey('l', refused);
   expect(machine.state.stateHash).toMatchInlineSnapshot(`"17b5ae6bd041949a"`);
+});
+
+it('has another hash on a node that has forgotten the outcomes of a session', () => {
+  const [usual, forgetful] = [withSession(), withSession()];
+  usual.session(1, 0, only(1, put('a', '')));
+  const forgetting = vi.spyOn(Sessions.prototype, 'forgetLargest').mockReturnValue([lease(1)]);
+  onTestFinished(() => forgetting.mockRestore());
+  forgetful.session(1, 0, only(1, put('a', '')));
+  expect(forgetful.state.stateHash).not.toBe(usual.state.stateHash);
 });
 
 it('keeps nothing for a session that has ended, not even its last outcome or a late acknowledgement', () => {

@@ -4,6 +4,7 @@ import { key } from '../ids.js';
 import { MAX_LEASES, MAX_LEASE_TTL_MS, MIN_LEASE_TTL_MS } from '../limits.js';
 import { StateMachine } from '../state-machine.js';
 import { enter, grant, lease, put, revoke } from '../test-support/commands.js';
+import { reading } from '../test-support/fleet.js';
 import { lockEnter, timedEnter } from '../test-support/lock-commands.js';
 import { rowsOf } from '../test-support/row-store.js';
 import { TestMachine } from '../test-support/test-machine.js';
@@ -196,4 +197,12 @@ it('leaves no row of the cached outcomes of an ended session', () => {
   used.run(revoke(1));
   unused.run(grant(1), put('k', 'v'), revoke(1));
   expect(rowsOf(used.state)).toHaveLength(rowsOf(unused.state).length);
+});
+
+it.each([revoke(1), expire(1, 1)])('$type removes the readers of the session', (command) => {
+  const machine = new TestMachine();
+  machine.run(grant(1), reading(1));
+  expect([...machine.state.readers.ofSession(lease(1))]).toHaveLength(1);
+  machine.run(command);
+  expect([...machine.state.readers.ofSession(lease(1))]).toHaveLength(0);
 });

@@ -21,6 +21,9 @@ accepted:
     - speed: It copies the result.
       mutants:
         - traced === null → false
+    - speed: A shortcut. The first entry of a plain lock always holds.
+      mutants:
+        - holder.caller !== undefined → true
   libs/node-service/src/locks/waiters.ts:
     - speed: A shortcut before a look-up that finds nothing.
       mutants:

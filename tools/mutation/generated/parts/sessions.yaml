@@ -86,3 +86,6 @@ accepted:
     - equivalent: No two sessions have the same id.
       mutants:
         - 'left.leaseId < right.leaseId → left.leaseId <= right.leaseId'
+    - speed: Only saves visits to live sessions that have no changes.
+      mutants:
+        - this.#touched.clear(); → ;

@@ -37,6 +37,14 @@ accepted:
     - speed: The watch reads the undistributed revisions from the history, and is then live too.
       mutants:
         - Math.min(this.distributedRevision, reader.revision) → Math.max(this.distributedRevision, reader.revision)
+    - speed: A closed watch leaves the set a little later in any case, and gets nothing meanwhile.
+      mutants:
+        - this.reading.delete(watch); → ;
+        - this.unread.delete(watch); → ;
+        - this.delivery.awaitingRoom.delete(watch); → ;
+    - speed: Only saves looking for the watch's slice at each pump, until it has its turn.
+      mutants:
+        - this.unread.add(watch); → ;
   libs/node-service/src/watch/watch-opener.ts:
     - speed: It waits for one more microtask.
       mutants:
