@@ -1,15 +1,16 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
 import { callCli } from '../../support/in-process-cli.js';
+import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const JOINERS = ['n2', 'n3'];
 
-// A node on the memory store loses it with each restart.
 describe('a node that created its cluster alone, and whose settings name no other', () => {
   let cluster: ServerCluster;
   const latchkey = (id: string, ...words: string[]) => callCli([cluster.url(id)], words);
+  const startWiped = (): void => cluster.startNode('n1', { settings: { LATCHKEY_DATA_DIR: scratchDirectory() } });
   const ready = (id: string): Promise<true> =>
     waitFor(`${id} to be ready`, async () => (await fetch(`${cluster.url(id)}/readyz`)).ok || null);
   const allVote = (): Promise<true> =>
@@ -19,7 +20,7 @@ describe('a node that created its cluster alone, and whose settings name no othe
     });
 
   beforeAll(async () => {
-    cluster = await ServerCluster.start({ size: 1, storage: 'memory' });
+    cluster = await ServerCluster.start({ size: 1, storage: 'embedded' });
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -28,7 +29,7 @@ describe('a node that created its cluster alone, and whose settings name no othe
     await cluster.kill('n1');
     cluster.startNode('n2');
     cluster.startNode('n3', { settings: { LATCHKEY_PEER_SECRET: 'the secret of a stranger' } });
-    cluster.startNode('n1');
+    startWiped();
     await waitFor('the refusal', async () => cluster.output('n1').includes('has a different secret') || null);
     await ready('n1');
     await cluster.kill('n3');
@@ -44,7 +45,7 @@ describe('a node that created its cluster alone, and whose settings name no othe
   it('rejoins the grown cluster after losing its store', async () => {
     await cluster.kill('n1');
     cluster.forgetOutput();
-    cluster.startNode('n1');
+    startWiped();
     await ready('n1');
     expect((await latchkey('n1', 'kv', 'get', 'held')).stdout).toContain('by a client');
     await allVote();
@@ -54,13 +55,13 @@ describe('a node that created its cluster alone, and whose settings name no othe
     await cluster.settled();
     for (const id of JOINERS) cluster.pauseNode(id);
     await cluster.kill('n1');
-    cluster.startNode('n1');
+    startWiped();
     await ready('n1');
     await latchkey('n1', 'kv', 'put', 'held', 'twice');
     for (const id of JOINERS) cluster.resumeNode(id);
     expect(await cluster.ended('n1')).toBe(4);
     expect(cluster.output('n1')).toMatch(/second cluster.*start this node on an empty store/);
-    cluster.startNode('n1');
+    startWiped();
     await ready('n1');
     expect((await latchkey('n1', 'kv', 'get', 'held')).stdout).toContain('by a client');
   });

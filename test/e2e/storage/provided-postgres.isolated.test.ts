@@ -270,12 +270,10 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     await expectToWork(urlWith('?sslmode=no-verify'));
     await expectToWork(urlWith('?sslmode=prefer'));
   });
-});
 
-describe('a certificate from a private CA', { tags: ['openssl'] }, () => {
   const openssl = (words: string): unknown => execFileSync('openssl', words.split(' '), { cwd: folder, stdio: 'pipe' });
 
-  it('is refused once sslcrl revokes it', async () => {
+  it('is replaced by one from a CA, which is refused once sslcrl revokes it', async () => {
     for (const name of ['other', 'ca'])
       openssl(`req -x509 -newkey rsa:2048 -nodes -subj /CN=${name} -keyout ${name}.key -out ${name}.crt`);
     openssl('req -new -key server.key -subj /CN=localhost -out server.csr');

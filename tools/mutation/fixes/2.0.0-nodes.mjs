@@ -34,10 +34,7 @@ export const FIXES_2_0_NODES = [
     file: 'libs/storage-postgres/src/connection/link/client-config.ts',
     find: 'if (crlPath !== undefined) options.crl',
     replace: 'if (false) options.crl',
-    tests: [
-      'test/e2e/storage/provided-postgres.isolated.test.ts',
-      '--testNamePattern=a self-signed certificate names the cause|sslcrl revokes',
-    ],
+    tests: ['test/e2e/storage/provided-postgres.isolated.test.ts', '--testNamePattern=sslcrl revokes'],
     undoes: { release: '2.0.0', fix: 'less protected than its URL asks' },
   },
   {
