@@ -45,8 +45,7 @@ async function followProcedure(storage: 'postgres' | 'embedded'): Promise<void> 
   await config.set('password', 'a new one', { secret: true });
   await expect.poll(places).toEqual(untilCompaction);
   const readPast = `kv get config/app/password --revision ${revision}`;
-  expect(await cli(readPast)).toMatch(/has become one.*--reveal/);
-  expect(await cli(`${readPast} --raw`)).toContain('latchkey:secret:');
+  for (const flag of ['', ' --raw', ' --json']) expect(await cli(readPast + flag)).toMatch(/has become one.*--reveal/);
   expect(await cli('config purge app/password')).toContain('latchkey compact');
   expect(await places()).toEqual(untilCompaction);
   await cli('compact --keep 0');

@@ -31,6 +31,12 @@ afterAll(async () => {
 const newConfig = (): ConfigClient => latchkey.config(`app${(count += 1)}`);
 const cli = (...args: string[]) => runCli(cluster.endpoints, ['config', ...args]);
 
+const rawPast = (prefix: string, revision: number): Promise<unknown> =>
+  latchkey.kv.range({ prefix }, { revision }).then(
+    ({ entries }) => entries.map((entry) => entry.text()),
+    (error: unknown) => (String(error).includes('has become one') ? String(error) : Promise.reject(error)),
+  );
+
 function fileWith(name: string, text: string): string {
   const folder = scratchDirectory();
   writeFileSync(join(folder, name), text);
@@ -86,11 +92,7 @@ async function readable(config: ConfigClient, revisions: readonly number[]): Pro
     await config.export({ format: 'yaml' }).catch(String),
   ];
   for (const revision of revisions) {
-    const { entries } = await latchkey.kv.range({ prefix }, { revision });
-    texts.push(
-      entries.map((entry) => entry.text()),
-      await config.diff({ fromRevision: revision }),
-    );
+    texts.push(await rawPast(prefix, revision), await config.diff({ fromRevision: revision }));
   }
   const { revision: end } = await config.set('end', 1);
   for await (const change of config.watch('', { fromRevision: revisions[0] ?? 1, mask: true })) {
@@ -174,6 +176,24 @@ it('the plain past of a secret needs reveal', async () => {
   expect(await config.history(KEY, REVEAL)).toMatchObject([{ value: 'hunter2' }, { value: 'hunter2' }]);
 });
 
+it('a raw read of the plain past of a secret fails, and gives no other value', async () => {
+  const config = newConfig();
+  const key = `config/${config.namespace}/${KEY}`;
+  const { revision } = await config.set(KEY, 'hunter2');
+  const sealed = await config.set(KEY, 'other', SECRET);
+  await config.set(KEY, 'third', SECRET);
+  const message = expect.stringContaining('config history --reveal');
+  const { kv } = latchkey;
+  await expect(kv.get(key, { revision })).rejects.toMatchObject({ code: 'SECRET_UNAVAILABLE', message });
+  for (const read of [() => kv.range({ key }, { revision }), () => kv.scan({ key }, { revision }).next()])
+    await expect(read()).rejects.toMatchObject({ code: 'COMPACTED', message });
+  const get = (path: string) => callNode(cluster.endpoints[0] ?? '', 'GET', `/v1/${path}revision=${revision}`);
+  expect(await get(`kv/${encodeURIComponent(key)}?`)).toMatchObject({ status: 409, body: { message } });
+  expect(await get(`${key}?reveal=true&`)).toMatchObject({ status: 200, body: { value: 'hunter2' } });
+  expect((await kv.get(key, { revision: sealed.revision }))?.text()).toMatch(/^latchkey:secret:/);
+  expect((await kv.range({ key }, { revision, keysOnly: true })).count).toBe(1);
+});
+
 it('a copy through a file keeps its secrets secret, or fails', () => {
   const copies = fc.record({
     secret: fc.constantFrom<[string, unknown]>(
@@ -238,8 +258,7 @@ it.each([
       { key, value, ...SECRET },
     ]);
     await end(config);
-    const past = await latchkey.kv.range({ prefix: `config/${config.namespace}/` }, { revision });
-    const shown = [past.entries.map((entry) => entry.text()), await config.history(plainKey)];
+    const shown = [await rawPast(`config/${config.namespace}/`, revision), await config.history(plainKey)];
     expect(JSON.stringify(shown)).not.toContain('hunter2');
   }
 });

@@ -15,7 +15,13 @@ export type PutRequest = {
   readonly previous?: boolean;
 };
 export type DeleteRequest = { readonly range: WireRange; readonly ifRevision?: number; readonly previous?: boolean };
-export type GetRequest = { readonly key: string; readonly revision?: number; readonly consistency?: Consistency };
+export type GetRequest = {
+  readonly key: string;
+  readonly revision?: number;
+  readonly consistency?: Consistency;
+  /** Gives the plain past of a secret encrypted, in place of an error. */
+  readonly sealed?: boolean;
+};
 export type RangeRequest = {
   readonly range: WireRange;
   readonly limit?: number;

@@ -18,7 +18,7 @@ import type { RequestLimits } from './request-limits.js';
 
 const PUT_FIELDS = new Set(['op', 'key', 'value', 'lease', 'ifRevision', 'previous']);
 const DELETE_FIELDS = new Set(['op', 'range', 'ifRevision', 'previous']);
-const GET_FIELDS = new Set(['op', 'key', 'revision', 'consistency']);
+const GET_FIELDS = new Set(['op', 'key', 'revision', 'consistency', 'sealed']);
 const RANGE_FIELDS = new Set(['op', 'range', 'limit', 'revision', 'keysOnly', 'consistency']);
 const CONSISTENCIES = ['linearizable', 'serializable'];
 
@@ -46,6 +46,7 @@ export function checkGet(fields: Fields): void {
   checkNoOthers(fields, GET_FIELDS, '');
   checkKey(fields['key'], 'key');
   if (fields['revision'] !== undefined) checkPositive(fields['revision'], 'revision');
+  if (fields['sealed'] !== undefined) checkBoolean(fields['sealed'], 'sealed');
   checkConsistency(fields['consistency']);
 }
 

@@ -1,9 +1,9 @@
 import type { GetRequest, HistoryRequest, RangeRequest } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { pastValueBytes, revision, type PastRecord, type StateReader } from '@latchkey/state-machine';
+import { pastValueBytes, revision, type KeyRecord, type PastRecord, type StateReader } from '@latchkey/state-machine';
 import { heldVersions } from '../config/settings/setting-history.js';
 import type { HandlerParts, Result } from './handler.js';
-import { concealed } from '../config/secrets/past-secrets.js';
+import { asStored, concealed } from '../config/secrets/past-secrets.js';
 import { keyOfText, rangeOfWire } from '../wire/key-text.js';
 import { errorBodyOfRefusal, wireError, WireError } from '../wire/wire-error.js';
 import { wireRecord } from '../wire/wire-record.js';
@@ -21,7 +21,9 @@ export function readKey({ reader, past, config }: HandlerParts, request: GetRequ
   const record = recordAt(reader, request.key, request.revision);
   const now = reader.revision;
   if (record === null) return { revision: now, record };
-  return past.with([record], (valueOf) => ({ revision: now, record: wireRecord(concealed(config, valueOf(record))) }));
+  const shown = (each: KeyRecord): KeyRecord =>
+    request.sealed === true ? concealed(config, each) : asStored(config, each, 'SECRET_UNAVAILABLE');
+  return past.with([record], (valueOf) => ({ revision: now, record: wireRecord(shown(valueOf(record))) }));
 }
 
 export function readHistory(
@@ -71,7 +73,8 @@ export function* readRange({ reader, past, config }: HandlerParts, request: Rang
   const more = found.more || fitting.length < records.length;
   return past.with(fitting, (valueOf) => ({
     revision: now,
-    records: fitting.map((record) => wireRecord(concealed(config, valueOf(record)))),
+    // Every SDK starts a paged read of the present settings again after this code.
+    records: fitting.map((record) => wireRecord(asStored(config, valueOf(record), 'COMPACTED'))),
     count,
     more,
   }));

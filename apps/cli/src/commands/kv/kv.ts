@@ -2,7 +2,6 @@ import { buffer } from 'node:stream/consumers';
 import { Option, type Command } from 'commander';
 import type { Warned } from '@latchkey/contracts';
 import type { KvEntry, PutOptions } from '@latchkey/sdk';
-import { isSecretValue } from '@latchkey/sdk-core';
 import { withClient } from '../../client/with-client.js';
 import { keyNotFound, usageError } from '../../cli-error.js';
 import type { Output } from '../../output/output.js';
@@ -56,11 +55,6 @@ function addGet(kv: Command, output: Output): void {
       );
       if (entry === null) throw keyNotFound(key);
       if (options.json) return output.json(entryJson(entry));
-      // The node encrypts the plain past of a secret, which a script would take for the value that it had stored.
-      if (flags.revision !== undefined && !flags.raw && isSecretValue(entry.value))
-        throw usageError(
-          `${key} is a secret at that revision, or has become one; read it with "config history --reveal" or "config diff --reveal", or pass --raw for its ciphertext`,
-        );
       const text = textOrNull(entry.value);
       if (flags.raw || (text === null && !process.stdout.isTTY)) output.bytes(entry.value);
       else if (text === null)

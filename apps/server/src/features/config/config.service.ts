@@ -31,6 +31,7 @@ export class ConfigService {
       key: configKey(namespace, checkedConfigKey(key)),
       revision,
       consistency,
+      sealed: true,
     });
     if (record === null) throw wireError('KEY_NOT_FOUND', 'no such configuration key', { currentRevision });
     if (!reveal && isSecretValue(record.value))

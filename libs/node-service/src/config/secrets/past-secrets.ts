@@ -6,6 +6,7 @@ import { CONFIG_PREFIX, isSecretValue, key as toKey, SECRET_MARKER, type KeyReco
 import { settingKey } from '../settings/config-command.js';
 import { firstOf } from '../settings/warning-text.js';
 import { differences, type Snapshot } from '../settings/snapshots.js';
+import { textOfBytes } from '../../wire/key-text.js';
 import { wireError } from '../../wire/wire-error.js';
 import { keepSecrets, unchangedNote, type Rewrite } from './keep-secrets.js';
 import { fieldsAt, jsonBytes, mayHaveFields, parsedObject, SecretKeys, type SecretParts } from './secret-fields.js';
@@ -19,6 +20,16 @@ export function concealed(parts: SecretParts, record: KeyRecord): KeyRecord {
   if (reader.get(key)?.modRevision === modRevision) return record;
   if (!hasBecomeSecret(parts, record)) return record;
   return { ...record, value: sealer.keyIds.length === 0 ? Buffer.from(SECRET_MARKER) : sealer.sealPast(record) };
+}
+
+/** For a reader of raw keys, which would take the ciphertext for the value that it had stored. @throws WireError */
+export function asStored(parts: SecretParts, record: KeyRecord, code: 'SECRET_UNAVAILABLE' | 'COMPACTED'): KeyRecord {
+  if (concealed(parts, record) === record) return record;
+  throw wireError(
+    code,
+    `${settingPath(record.key)} overlaps a secret now, or has become one; read its past with "config history --reveal" or "config diff --reveal" (reveal: true)`,
+    { reason: 'notRevealed', key: textOfBytes(record.key) },
+  );
 }
 
 type Past = Pick<KeyRecord, 'key' | 'value'> & { readonly modRevision: number };
