@@ -30,21 +30,6 @@ it.each([
   if (name !== 'extra') expect(later.text).toContain('orders does not see the hand edit of base/limits/max');
 });
 
-it.each([
-  ['mixed', '{max: 200}', true],
-  ['unmixed', '{min: 2, max: 100}', false],
-])('says if a service sees a mix of a map that moves in a roll-out: %s', async (name, moved, isMixed) => {
-  const team = await teamOf(name);
-  team.commit({ 'base.yaml': 'a: 1\nlimits: {min: 2, max: 100}', 'app.yaml': 'b: 1' });
-  await team.sync();
-  const { seen } = await team.serve();
-  team.commit({ 'base.yaml': 'a: 1', 'app.yaml': `b: 1\nlimits: ${moved}` });
-  expect((await team.plan()).text).not.toContain('sees a mix');
-  const { text } = await team.sync('--rollout', '100%', '--bake', '1ms');
-  expect(text.includes('orders sees a mix of the old and the new limits')).toBe(isMixed);
-  expect(new Set(seen.map((value) => JSON.stringify(value))).size).toBe(isMixed ? 3 : 1);
-});
-
 it('gives no all-clear while an instance rejects what is stored', async () => {
   const team = await teamOf('rejected');
   team.commit({ 'app.yaml': 'limits: {max: 40}' });

@@ -143,7 +143,6 @@ const warningLines = ({
   files,
   rejecting,
   hidden,
-  mixed,
   notOverwritten,
   aborts = [],
   ...plan
@@ -179,10 +178,6 @@ const warningLines = ({
     ...plan.clashes.map(
       ({ name, paths }) =>
         `${listed(paths)}: different keys, so none overrides another, and "config exec --layers" cannot set ${name}; spell them alike`,
-    ),
-    ...mixed.map(
-      ({ path, services }) =>
-        `between two writes, ${listed(services)} sees a mix of the old and the new ${path}; to avoid that, move it in one commit and change it in another`,
     ),
   ].map((text) => `warning: ${text}`);
 
@@ -335,6 +330,10 @@ function refusalLines(plan: FolderPlan): readonly string[] {
     ...(plan.failsMidway
       ? ['the instances accept the end state, but not a step towards it. Sync this commit without --rollout']
       : []),
+    ...plan.mixed.map(
+      ({ path, services }) =>
+        `between two writes, ${listed(services)} would see a mix of the old and the new ${path}. Move it in one commit and change it in another, or add --force`,
+    ),
     ...misspellings
       .filter(({ isRefused }) => isRefused)
       .map(

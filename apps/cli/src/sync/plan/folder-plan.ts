@@ -86,6 +86,8 @@ export async function planFolder(
   const isObjected = instances.some((each) =>
     job.isPlain ? each.verdict === 'rejected' && !rejecting.some(({ lease }) => lease === each.lease) : hasFailed(each),
   );
+  const mixed = mixedMaps(fleet, steps);
+  const isDoubted = isObjected || mixed.length > 0 || misspellings.some(({ isRefused }) => isRefused);
   return {
     ...effects,
     whole,
@@ -105,15 +107,12 @@ export async function planFolder(
     hidden,
     notOverwritten: files.flatMap((file) => notOverwritten(job, file)),
     clashes: variableClashes(fleet, changes),
-    mixed: mixedMaps(fleet, steps),
+    mixed,
     rejecting,
     isObjected,
     misspellings,
     emptied: emptied.map(({ file }) => file.fileName),
-    isAccepted:
-      !isInConflict &&
-      (job.context.force === true || !(isObjected || misspellings.some(({ isRefused }) => isRefused))) &&
-      emptied.length === 0,
+    isAccepted: !isInConflict && (job.context.force === true || !isDoubted) && emptied.length === 0,
   };
 }
 
