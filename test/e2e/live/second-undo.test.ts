@@ -42,3 +42,14 @@ it('does not take back a revert that also adds a key, but a change that only add
   await take('burst: 2');
   expect((await undo()).changes).toHaveLength(1);
 });
+
+it('does not take back a revert that also edits another key, but an edit that only flips one of several', async () => {
+  const fleet = await Fleet.start();
+  const { config } = fleet;
+  const take = (text: string) => fleet.finish(config.import(text, { format: 'yaml', author: 'bob' }));
+  const undo = () => fleet.finish(config.undo({ author: 'ada' }));
+  for (const text of ['max: 100\nmin: 1', 'max: 0', 'max: 100\nmin: 2']) await take(text);
+  await expect(undo()).rejects.toThrow('took back an earlier one');
+  for (const text of ['max: 5\nmin: 3', 'max: 100\nmin: 4']) await take(text);
+  expect((await undo()).changes).toHaveLength(2);
+});

@@ -62,21 +62,51 @@ export function* refuseSecondUndo(
 ): Steps {
   if (!isUndoComment(comment)) {
     if (author === caller && comment === '') return;
-    const written = steps.filter(({ version }) => version.value !== null);
-    if (written.length === 0 && !(yield* removesAddition(reader, steps))) return;
-    let isRestoring = written.length === 0;
-    for (const step of written) {
-      // A new key beside the restored ones, such as a guard against the same mistake, changes nothing about that.
-      if (restoresEarlier(reader, step, MAX_TAKING_BACK_MS)) isRestoring = true;
-      else if (step.before !== null) return;
-      yield 8;
-    }
-    if (!isRestoring) return;
+    if (!(yield* onlyRestores(reader, steps)) && !(yield* revertsPrevious(reader, steps))) return;
   }
   throw wireError(
     'REVISION_MISMATCH',
     `the last change, revision ${revision}, took back an earlier one; nothing was undone. To bring back what it replaced, add --revision ${revision}`,
   );
+}
+
+function* onlyRestores(reader: StateReader, steps: readonly Step[]): Steps<boolean> {
+  const written = steps.filter(({ version }) => version.value !== null);
+  if (written.length === 0) return yield* removesAddition(reader, steps);
+  let isRestoring = false;
+  for (const step of written) {
+    // A new key beside the restored ones, such as a guard against the same mistake, changes nothing about that.
+    if (restoresEarlier(reader, step, MAX_TAKING_BACK_MS)) isRestoring = true;
+    else if (step.before !== null) return false;
+    yield 8;
+  }
+  return isRestoring;
+}
+
+/** Whether the steps restore every value that the change just before them had replaced, whatever else they edit. */
+function* revertsPrevious(reader: StateReader, steps: readonly Step[]): Steps<boolean> {
+  const own = new Map(steps.map(({ version }) => [version.key, version]));
+  const revision = steps[0]?.version.modRevision ?? 0;
+  let previous: Step[] = [];
+  for (const prefix of new Set(Array.from(own.keys(), namespacePrefixOf)))
+    for (const key of keysWithHistory(reader, prefix)) {
+      yield 4;
+      const step = lastStep(reader.configHistory.versions(key), revision - 1);
+      const newest = previous[0]?.version.modRevision ?? 0;
+      if (step === null || step.version.modRevision < newest) continue;
+      if (step.version.modRevision > newest) previous = [];
+      previous.push(step);
+    }
+  const isTakenBack = ({ version, before }: Step): boolean => {
+    const later = own.get(version.key);
+    return (
+      later !== undefined &&
+      before !== undefined &&
+      isSame(later.value, before) &&
+      later.updatedAtMs - version.updatedAtMs <= MAX_TAKING_BACK_MS
+    );
+  };
+  return previous.some(({ before }) => before !== null) && previous.every(isTakenBack);
 }
 
 /** Any key was once absent. So deletions take a change back only if they remove all that it added to other settings, and soon. */
