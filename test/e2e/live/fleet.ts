@@ -87,6 +87,13 @@ export class Fleet {
     return { client, live, ...records };
   }
 
+  /** A client that knows only this node. */
+  connectTo(nodeId: string): Promise<Latchkey> {
+    const { connectOptions, nodeIds } = this.cluster;
+    const endpoints = [connectOptions.endpoints ?? []].flat().filter((_, at) => nodeIds[at] === nodeId);
+    return this.finish(this.cluster.connect({ endpoints }));
+  }
+
   /** Stores the value whatever the instances think of it. Returns the write's revision, once the instances have reacted. */
   async set(value: unknown, key: string = 'limits/max', namespace: string = 'app'): Promise<number> {
     const { revision } = await this.finish(this.operator.config(namespace).set(key, value, { force: true }));

@@ -41,4 +41,23 @@ export const FIXES_2_0_SECRETS = [
     built: 'server',
     undoes: { release: '2.0.0', fix: 'the plain past of a setting' },
   },
+  {
+    id: 'lagging-node-logs-plain-text',
+    breaks: 'a refused password stays in every store',
+    file: 'libs/node-service/src/config/commit/validating-proposer.ts',
+    find: 'this.parts\n      .readBarrier()',
+    replace: 'Promise.resolve()',
+    tests: ['test/e2e/live/lagging-node.test.ts'],
+    undoes: { release: '2.0.0', fix: 'had not yet applied a secret' },
+  },
+  {
+    id: 'raw-past-is-ciphertext',
+    breaks: 'a program takes ciphertext for the value that it had stored',
+    file: 'libs/node-service/src/config/secrets/past-secrets.ts',
+    find: 'if (concealed(parts, record) === record) return record;',
+    replace: 'if (true) return concealed(parts, record);',
+    tests: ['test/e2e/secrets/secret-histories.test.ts', '--testNamePattern=a raw read'],
+    built: 'server',
+    undoes: { release: '2.0.0', fix: 'the plain past of a setting' },
+  },
 ];

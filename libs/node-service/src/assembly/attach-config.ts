@@ -19,7 +19,6 @@ import { SchemaChecker } from '../config/commit/schema-checker.js';
 import { SessionOrder } from '../config/commit/session-order.js';
 import { ValidatingProposer } from '../config/commit/validating-proposer.js';
 import { auditForce } from '../config/write-check/audit-force.js';
-import { ConcurrentWrites } from '../config/write-check/concurrent-writes.js';
 import { WriteCheck } from '../config/write-check/write-check.js';
 
 type ConfigCore = {
@@ -37,7 +36,7 @@ export function attachConfig(
   core: ConfigCore,
   past: PastValues,
   { random, configJobs: jobs = inProcessJobs(new ValidatorCache()) }: Plugs,
-  asking: Pick<AttachedRollouts, 'questions' | 'returning'>,
+  asking: Pick<AttachedRollouts, 'questions' | 'returning' | 'concurrent'>,
 ): Pick<ExecutorParts, 'proposer' | 'config' | 'readBarrier'> {
   const { node, clock, options: limits } = core;
   const { reader } = node.state;
@@ -50,23 +49,18 @@ export function attachConfig(
     new ActiveKeyCheck({ reader, peers: node.peers, connectedPeers }),
   );
   const checker = new SchemaChecker({ reader, sealer, jobs, scheduler: schedulerOf(clock) });
-  const secrets = new SecretWrites(sealer, reader, readBarrier, schedulerOf(clock));
+  const secrets = new SecretWrites(sealer, reader, schedulerOf(clock));
   const order = new SessionOrder(clock);
   const writeCheck = new WriteCheck({
     ...asking,
-    concurrent: new ConcurrentWrites({ nodeId: limits.nodeId, clock, peers: node.peers, connectedPeers }),
     reader,
     clock,
-    readBarrier,
-    isBehind: () => {
-      const { role, appliedIndex, lastLogIndex } = node.replica.status();
-      return role !== 'leader' && appliedIndex < lastLogIndex;
-    },
     mayOf: ({ credential = '' }) => core.access.guard({ credential }, []).may,
   });
   const proposer = new ValidatingProposer({
     proposer: core.proposer,
     reader,
+    readBarrier,
     checker,
     secrets,
     order,

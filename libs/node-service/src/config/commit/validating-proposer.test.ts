@@ -39,11 +39,12 @@ function world() {
   const propose = vi.fn<Proposer['propose']>((commands, origin) => log.propose(commands, origin));
   const isGated = ({ type }: Command): boolean => type === 'compact';
   const jobs = inProcessJobs(new ValidatorCache());
-  const secrets = new SecretWrites(sealer, reader, async () => undefined, scheduler);
+  const secrets = new SecretWrites(sealer, reader, scheduler);
   const proposer = new ValidatingProposer({
     // The fake has only the two members that the validating proposer calls.
     proposer: { propose, isGated } as unknown as Proposer,
     reader,
+    readBarrier: async () => undefined,
     checker: new SchemaChecker({ reader, sealer, jobs, scheduler }),
     secrets,
     order: new SessionOrder(clock),
@@ -172,10 +173,9 @@ describe('the writes of a session', () => {
     expect([revisions, propose.mock.lastCall?.[2]]).toEqual([[3, 4, 5], options]);
   });
 
-  it('are proposed at once while none of them waits', () => {
-    const { proposer, propose, limit } = world();
-    limit(5);
-    void proposer.propose([set('max', 1)], session(1));
+  it('are proposed at once while none of them waits', async () => {
+    const { proposer, propose, outcomesOf } = world();
+    await outcomesOf([set('max', 1)], session(1));
     void proposer.propose([put('plain', '1')], session(2));
     expect(propose).toHaveBeenCalledTimes(2);
   });
@@ -186,8 +186,8 @@ describe('the writes of a session', () => {
     void proposer.propose([set('max', 1)]);
     void proposer.propose([set('free', 1)]);
     void proposer.propose([put('plain', '1')]);
-    expect(propose).toHaveBeenCalledTimes(2);
     await clock.settle();
+    expect(propose.mock.calls.map(([commands]) => commands[0]?.type)).toEqual(['put', 'configChange', 'schemaChecked']);
   });
 });
 

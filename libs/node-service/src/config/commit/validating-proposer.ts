@@ -27,6 +27,7 @@ import { sweepsSettings } from '../secrets/secret-puts.js';
 type Parts = {
   readonly proposer: Proposer;
   readonly reader: StateReader;
+  readonly readBarrier: () => Promise<unknown>;
   readonly checker: SchemaChecker;
   readonly secrets: SecretWrites;
   readonly order: SessionOrder;
@@ -160,14 +161,14 @@ export class ValidatingProposer {
     origin: CommandOrigin,
     attemptsLeft: number,
   ): Promise<BatchResult> {
-    const validating = andThen(this.validate(commands, origin), (validated) =>
-      this.reviewed(validated, origin, commands),
-    );
+    // A lagging node may lack a secret. `apply` would refuse the plain value too, but only once it is in every store.
+    const validating = this.parts
+      .readBarrier()
+      .then(() => this.validate(commands, origin))
+      .then((validated) => this.reviewed(validated, origin, commands));
     const propose = ({ checked }: Validated): Promise<BatchResult> => this.proposer.propose(checked, origin);
-    const result = await Promise.resolve(
-      origin.type === 'session' && (validating instanceof Promise || this.order.isHeld(origin.leaseId))
-        ? this.order.inTurn(origin.leaseId, validating, propose)
-        : andThen(validating, propose),
+    const result = await (
+      origin.type === 'session' ? this.order.inTurn(origin.leaseId, validating, propose) : validating.then(propose)
     ).finally(() => this.parts.writeCheck.ended(commands));
     const { prepared, checks } = await validating;
     const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>

@@ -14,6 +14,8 @@ import type { RandomSource } from '../../ports/random.js';
 import { PlanWaits } from '../commit/plan-waits.js';
 import { ReturningReaders } from '../readers/returning-readers.js';
 import { RollCall } from '../readers/roll-call.js';
+import { ConcurrentWrites } from '../write-check/concurrent-writes.js';
+import { proposeAdvance } from './promotion-check.js';
 import { RolloutDriver } from './rollout-driver.js';
 import { RolloutWatches } from './rollout-watches.js';
 
@@ -28,6 +30,7 @@ export type AttachedRollouts = {
   readonly watches: RolloutWatches;
   readonly rollCall: RollCall;
   readonly questions: Questions;
+  readonly concurrent: ConcurrentWrites;
   readonly acceptances: Acceptances;
   readonly acceptanceCalls: AcceptanceCalls;
   readonly returning: ReturningReaders;
@@ -55,6 +58,13 @@ export function attachRollouts(
   const acceptances = new Acceptances({ ...calling, reader });
   const isEnabled = (): boolean => node.clusterVersion.current >= BEHAVIOURS.release2;
   const acceptanceCalls = new AcceptanceCalls({ ...calling, acceptances, returning, isEnabled });
+  const readBarrier = (): Promise<unknown> => node.replica.readBarrier();
+  const asking = {
+    returning,
+    questions: new Questions({ ...calling, ...identity }),
+    concurrent: new ConcurrentWrites({ ...calling, ...identity, readBarrier }),
+  };
+  const advancing = { ...asking, reader, clock, readBarrier, propose: proposer.propose.bind(proposer) };
   const driver = new RolloutDriver({
     clock,
     reader,
@@ -63,10 +73,9 @@ export function attachRollouts(
     returning,
     objectionTo: (id) => hiding.reasonOf(id),
     propose: (command) =>
-      proposer.propose(
-        [command],
-        command.type === 'rolloutEnd' ? { type: 'none', credential: CLUSTER_IDENTITY } : undefined,
-      ),
+      command.type === 'rolloutAdvance'
+        ? proposeAdvance(advancing, command)
+        : proposer.propose([command], { type: 'none', credential: CLUSTER_IDENTITY }),
   });
   node.state.onApply((result) => {
     hiding.applied(result);
@@ -92,14 +101,7 @@ export function attachRollouts(
     driver.healthy(Number(id), leaseId(canary));
     return new Uint8Array();
   });
-  return {
-    watches,
-    rollCall,
-    returning,
-    acceptances,
-    acceptanceCalls,
-    questions: new Questions({ ...calling, ...identity }),
-  };
+  return { watches, rollCall, acceptances, acceptanceCalls, ...asking };
 }
 
 export function attachPlans({ node, clock }: Parts): PlanWaits {

@@ -1,5 +1,5 @@
 import { MAX_CHANGE_BYTES, MAX_CHANGE_KEYS } from '@latchkey/contracts';
-import { andThen, type Scheduler, type Steps } from '@latchkey/scheduler';
+import type { Scheduler, Steps } from '@latchkey/scheduler';
 import {
   CONFIG_PREFIX,
   isChangeCommand,
@@ -27,24 +27,18 @@ export class SecretWrites {
   constructor(
     private readonly sealer: SecretSealer,
     private readonly reader: StateReader,
-    private readonly readBarrier: () => Promise<unknown>,
     private readonly scheduler: Scheduler,
   ) {}
 
   /**
    * Returns each command with its secrets encrypted, or the reason why it must stay out of the log. Synchronous unless
-   * one is refused or the turn's budget is spent.
+   * the turn's budget is spent.
    */
   prepare(
     commands: readonly Command[],
     origin: CommandOrigin,
   ): readonly (Command | WireError)[] | Promise<readonly (Command | WireError)[]> {
-    const prepareAll = () => this.scheduler.share(this.prepareAll(commands, origin));
-    // A refusal may rest on stale state, such as a secret whose deletion this node has not applied. So catch up and try
-    // again.
-    return andThen(prepareAll(), (prepared) =>
-      prepared.some((each) => each instanceof WireError) ? this.readBarrier().then(prepareAll) : prepared,
-    );
+    return this.scheduler.share(this.prepareAll(commands, origin));
   }
 
   private *prepareAll(commands: readonly Command[], origin: CommandOrigin): Steps<readonly (Command | WireError)[]> {

@@ -1,6 +1,9 @@
 import type { HistoryResult } from '@latchkey/contracts';
+import type { Steps } from '@latchkey/scheduler';
 import type { Key, PastRecord, StateReader } from '@latchkey/state-machine';
+import { keysWithHistory } from '../../kv/pages.js';
 import { textOfBytes } from '../../wire/key-text.js';
+import { settingKey } from './config-command.js';
 
 type HeldVersion = Omit<HistoryResult['versions'][number], 'record'> & { readonly record: PastRecord | null };
 
@@ -24,4 +27,14 @@ export function heldVersions(reader: StateReader, key: Key): readonly HeldVersio
     });
   }
   return [...versions.values()].sort((a, b) => a.revision - b.revision);
+}
+
+/** A purge counts as a write, because it may have removed the trace of one. */
+export function* lastWriteIn(reader: StateReader, namespace: string): Steps<number> {
+  let last = reader.configHistory.retentionOf(settingKey(namespace)).sinceRevision;
+  for (const key of keysWithHistory(reader, settingKey(namespace))) {
+    last = Math.max(last, reader.configHistory.versions(key).at(-1)?.modRevision ?? 0);
+    yield 1;
+  }
+  return last;
 }

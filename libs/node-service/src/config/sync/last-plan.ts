@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import type { RequestOf } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import type { StateReader } from '@latchkey/state-machine';
-import { keysWithHistory } from '../../kv/pages.js';
 import { settingKey } from '../settings/config-command.js';
 import type { Compared } from './compare-file.js';
+import { lastWriteIn } from '../settings/setting-history.js';
 
 type Request = Omit<RequestOf<'configFolderSync'>, 'basis'>;
 type Kept<File> = { readonly request: Request; readonly schemaRevision: number; readonly files: readonly File[] };
@@ -46,14 +46,4 @@ export class LastPlan<File extends { readonly compared: Compared }> {
     }
     return kept.files;
   }
-}
-
-/** A purge counts as a write, because it may have removed the trace of one. */
-export function* lastWriteIn(reader: StateReader, namespace: string): Steps<number> {
-  let last = reader.configHistory.retentionOf(settingKey(namespace)).sinceRevision;
-  for (const key of keysWithHistory(reader, settingKey(namespace))) {
-    last = Math.max(last, reader.configHistory.versions(key).at(-1)?.modRevision ?? 0);
-    yield 1;
-  }
-  return last;
 }

@@ -23,7 +23,8 @@ import { hiddenBySync, stacksOf, type Scene, type Stack } from './across-layers.
 import { compareFile, hasConflict, type Compared } from './compare-file.js';
 import { fileResult } from './file-result.js';
 import { isSecret } from '../settings/json-values.js';
-import { LastPlan, lastWriteIn } from './last-plan.js';
+import { lastWriteIn } from '../settings/setting-history.js';
+import { LastPlan } from './last-plan.js';
 import { layerOverrides } from './later-layers.js';
 import { changeOf, commitMarks, commitOf, fitsOneCommand, marksOf, type Part } from './sync-command.js';
 

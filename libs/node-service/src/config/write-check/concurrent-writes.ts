@@ -7,15 +7,18 @@ import type { Layers } from './intended-writes.js';
 
 /** How long a write waits for a peer to confirm that it knows of it. */
 const CONFIRMATION_MS = 200;
+/** How long another node's write counts. The notice of its end may be lost. */
+const MAX_REMOTE_MS = 2 * MAX_WRITE_WAIT_MS;
 
 /** One write's knowledge of the others, while it is checked. */
 export type Turn = {
-  /** Whether another write to its readers has passed since `withOthers` was last called. */
-  readonly isOvertaken: () => boolean;
-  /** The write, laid over those that have passed but that readers may not have yet. */
+  /** The write, laid over the earlier ones that readers may not have yet. */
   readonly withOthers: () => Layers;
-  /** Tells all nodes. True if a write through another has passed at the same time, and this one must ask again. */
-  readonly pass: () => Promise<boolean>;
+  /**
+   * Takes the write's place among those of all nodes, and gives the objection to it, or null.
+   * @param ask is called if the earlier writes are not those of the last `withOthers`
+   */
+  readonly decide: <Objection>(ask: (layers: Layers) => Promise<Objection | null>) => Promise<Objection | null>;
 };
 
 type Parts = {
@@ -23,104 +26,149 @@ type Parts = {
   readonly clock: Clock;
   readonly peers: Pick<PeerVersions, 'notify' | 'onNotice'>;
   readonly connectedPeers: () => readonly NodeId[];
+  readonly readBarrier: () => Promise<unknown>;
 };
-type Passed = { readonly from: NodeId; readonly layers: Layers };
-type Proposal = { readonly ids: number[]; readonly listeners: ((other: Passed) => void)[] };
+/** A write that has taken its place. Tickets are Lamport timestamps, so all nodes order the writes alike. */
+type Entry = {
+  readonly from: NodeId;
+  readonly ticket: number;
+  readonly layers: Layers;
+  readonly decision: PromiseWithResolvers<void>;
+  state: 'undecided' | 'accepted' | 'refused';
+};
+type Proposal = { readonly entries: Entry[]; readonly listeners: ((other: Entry) => void)[] };
 /** Values are in base64. */
 type Sent = readonly (readonly [prefix: string, values: readonly (readonly [string, string | null])[]])[];
+/** Each number is a ticket. */
 type Notice = {
-  readonly writePassed?: { readonly id: number; readonly layers: Sent };
+  readonly writeEntered?: { readonly ticket: number; readonly layers: Sent };
   readonly writeKnown?: number;
+  readonly writeAccepted?: number;
   readonly writeEnded?: number;
 };
 
-/** Two writes that a reader accepts one by one may be invalid together, as a higher minimum and a lower maximum are. */
+/**
+ * Two writes that a reader accepts one by one may be invalid together, as a higher minimum and a lower maximum are. So
+ * writes are ordered, and each is checked on top of the earlier ones. A later one never delays it, so none starves.
+ */
 export class ConcurrentWrites {
   private readonly proposals = new Map<object, Proposal>();
-  /** Of all nodes, by node and id. */
-  private readonly passed = new Map<string, Passed>();
+  /** Of all nodes, by node and ticket. */
+  private readonly entries = new Map<string, Entry>();
   private readonly unconfirmed = new Map<number, (peer: NodeId) => void>();
-  private lastId = 0;
+  private lastTicket = 0;
 
   constructor(private readonly parts: Parts) {
     parts.peers.onNotice(({ from, notice }) => this.receive(from, notice));
   }
 
-  /** @param proposal identifies some writes until `ended` */
-  started(proposal: object): void {
-    this.proposals.set(proposal, { ids: [], listeners: [] });
-  }
-
-  /** @param views the readers of the write's namespaces */
+  /**
+   * @param proposal identifies some writes, and must be passed to `ended` afterwards
+   * @param views the readers of the write's namespaces
+   */
   turnOf(proposal: object, own: Layers, views: readonly Reader[]): Turn {
     const touched = views.filter((view) => touches(own, view));
-    const matters = ({ layers }: Passed): boolean =>
+    const matters = ({ layers }: Entry): boolean =>
       !replaces(own, layers) && touched.some((view) => touches(layers, view));
-    const others = [...this.passed.values()].filter(matters);
-    let askedCount = others.length;
-    this.proposals.get(proposal)?.listeners.push((other) => matters(other) && others.push(other));
-    return {
-      isOvertaken: () => others.length > askedCount,
-      withOthers: () =>
-        (askedCount = others.length) === 0 ? own : merged([...others.map(({ layers }) => layers), own]),
-      pass: async () => {
-        if (touched.length > 0) await this.announce(proposal, own);
-        // If two notices cross, each node has the other's before its confirmation. Only one of them gives way.
-        return others.slice(askedCount).some(({ from }) => from < this.parts.nodeId);
-      },
+    const others = [...this.entries.values()].filter(matters);
+    const { entries = [], listeners = [] } = this.proposals.get(proposal) ?? {};
+    this.proposals.set(proposal, { entries, listeners });
+    listeners.push((other) => matters(other) && others.push(other));
+    let asked: readonly Entry[] = [];
+    let isEarlier = ({ state }: Entry): boolean => state === 'accepted';
+    const earlier = (): readonly Entry[] => others.filter(isEarlier).sort(byPlace);
+    const withOthers = (): Layers =>
+      (asked = earlier()).length === 0 ? own : merged([...asked.map(({ layers }) => layers), own]);
+    const decide: Turn['decide'] = async (ask) => {
+      if (touched.length === 0) return null;
+      // The time keeps the tickets of a restarted node above its earlier ones.
+      const ticket = Math.max(this.lastTicket + 1, Math.floor(this.parts.clock.wallTimeMs()));
+      const entry = this.add(this.parts.nodeId, ticket, own);
+      entries.push(entry);
+      await this.announce(entry);
+      // One with a higher ticket has been accepted only if it did not hear of this one in time.
+      const accepted = new Set(earlier());
+      isEarlier = (each) => accepted.has(each) || (each.state !== 'refused' && byPlace(each, entry) < 0);
+      let objection: Awaited<ReturnType<typeof ask>> = null;
+      const deadlineMs = this.parts.clock.nowMs() + MAX_WRITE_WAIT_MS;
+      for (;;) {
+        const now = earlier();
+        if (now.length === asked.length && now.every((each, at) => each === asked[at])) break;
+        objection = await ask(withOthers());
+        // The answer holds only if none of them is refused.
+        await this.within(deadlineMs, Promise.all(asked.map(({ decision }) => decision.promise)));
+      }
+      this.tell(objection === null ? { writeAccepted: ticket } : { writeEnded: ticket });
+      return objection;
     };
+    return { withOthers, decide };
   }
 
   /** The proposal is stored, or has failed. */
   ended(proposal: object): void {
-    const { nodeId, peers, connectedPeers } = this.parts;
-    for (const id of this.proposals.get(proposal)?.ids ?? []) {
-      this.passed.delete(`${nodeId} ${id}`);
-      for (const peer of connectedPeers()) peers.notify(peer, { writeEnded: id });
-    }
+    for (const { ticket, state } of this.proposals.get(proposal)?.entries ?? [])
+      if (state !== 'refused') this.tell({ writeEnded: ticket });
     this.proposals.delete(proposal);
   }
 
-  private async announce(proposal: object, own: Layers): Promise<void> {
-    const { nodeId, clock, peers, connectedPeers } = this.parts;
-    const [id, waiting] = [(this.lastId += 1), new Set(connectedPeers())];
-    this.proposals.get(proposal)?.ids.push(id);
-    this.add(id, { from: nodeId, layers: own });
+  /** A peer's confirmation follows its own notices. So afterwards, this node knows every write with a lower ticket. */
+  private async announce({ ticket, layers: own }: Entry): Promise<void> {
+    const { clock, peers, connectedPeers } = this.parts;
+    const waiting = new Set(connectedPeers());
     if (waiting.size === 0) return;
     const layers: Sent = Array.from(own, ([prefix, values]) => [
       prefix,
       Array.from(values, ([name, value]) => [name, value && Buffer.from(value).toString('base64')]),
     ]);
-    await new Promise<void>((resolve) => {
-      const timer = clock.setTimer(CONFIRMATION_MS, resolve);
-      this.unconfirmed.set(id, (peer) => {
-        if (!waiting.delete(peer) || waiting.size > 0) return;
-        timer.cancel();
-        resolve();
-      });
-      for (const peer of waiting) peers.notify(peer, { writePassed: { id, layers } });
-    });
-    this.unconfirmed.delete(id);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.unconfirmed.set(ticket, (peer) => waiting.delete(peer) && waiting.size === 0 && resolve());
+    for (const peer of waiting) peers.notify(peer, { writeEntered: { ticket, layers } });
+    await this.within(clock.nowMs() + CONFIRMATION_MS, promise);
+    this.unconfirmed.delete(ticket);
+    // A slow peer must not stop writes. But they need the leader anyway, and its response follows its notices too.
+    if (waiting.size > 0) await this.parts.readBarrier();
   }
 
-  private add(id: number, write: Passed): void {
-    this.passed.set(`${write.from} ${id}`, write);
-    for (const { listeners } of this.proposals.values()) for (const listener of listeners) listener(write);
+  private async within(deadlineMs: number, work: Promise<unknown>): Promise<void> {
+    const { clock } = this.parts;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), resolve);
+    await Promise.race([work, promise]);
+    timer.cancel();
   }
 
-  private receive(from: NodeId, { writePassed, writeKnown, writeEnded }: Notice): void {
+  /** Tells all nodes, this one included. */
+  private tell(notice: Notice): void {
+    const { nodeId, peers, connectedPeers } = this.parts;
+    this.receive(nodeId, notice);
+    for (const peer of connectedPeers()) peers.notify(peer, notice);
+  }
+
+  private add(from: NodeId, ticket: number, layers: Layers): Entry {
+    const entry: Entry = { from, ticket, layers, decision: Promise.withResolvers(), state: 'undecided' };
+    this.lastTicket = Math.max(this.lastTicket, ticket);
+    this.entries.set(`${from} ${ticket}`, entry);
+    for (const { listeners } of this.proposals.values()) for (const listener of listeners) listener(entry);
+    return entry;
+  }
+
+  private receive(from: NodeId, { writeEntered, writeKnown, writeAccepted, writeEnded }: Notice): void {
     if (writeKnown !== undefined) this.unconfirmed.get(writeKnown)?.(from);
-    if (writeEnded !== undefined) this.passed.delete(`${from} ${writeEnded}`);
-    if (writePassed === undefined) return;
-    const { id, layers } = writePassed;
+    const entry = this.entries.get(`${from} ${writeAccepted ?? writeEnded}`);
+    if (entry?.state === 'undecided') entry.state = writeAccepted === undefined ? 'refused' : 'accepted';
+    entry?.decision.resolve();
+    if (writeEnded !== undefined) this.entries.delete(`${from} ${writeEnded}`);
+    if (writeEntered === undefined) return;
+    const { ticket, layers } = writeEntered;
     const decoded = (values: Sent[number][1]): ReadonlyMap<string, Uint8Array | null> =>
       new Map(values.map(([name, text]) => [name, text === null ? null : Buffer.from(text, 'base64')]));
-    this.add(id, { from, layers: new Map(layers.map(([prefix, values]) => [prefix, decoded(values)])) });
-    this.parts.peers.notify(from, { writeKnown: id });
-    // The notice of its end may be lost.
-    this.parts.clock.setTimer(MAX_WRITE_WAIT_MS, () => this.passed.delete(`${from} ${id}`));
+    this.add(from, ticket, new Map(layers.map(([prefix, values]) => [prefix, decoded(values)])));
+    this.parts.peers.notify(from, { writeKnown: ticket });
+    this.parts.clock.setTimer(MAX_REMOTE_MS, () => this.entries.delete(`${from} ${ticket}`));
   }
 }
+
+const byPlace = (one: Entry, other: Entry): number => one.ticket - other.ticket || (one.from < other.from ? -1 : 1);
 
 const touches = (layers: Layers, view: Reader): boolean =>
   [...layers].some(([prefix, values]) => view.prefixes.includes(prefix) && namesOf(values).touches(view));

@@ -1,3 +1,4 @@
+import { MAX_WRITE_WAIT_MS } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { schedulerOf } from '@latchkey/scheduler';
 import { CONFIG_PREFIX, namesOf, type Candidate, type Reader, type StateReader } from '@latchkey/state-machine';
@@ -7,7 +8,7 @@ import type { Layers } from './intended-writes.js';
 import type { Answer, Questions } from '../readers/questions.js';
 import { kindsOf, type Kind } from './reader-kinds.js';
 
-const INSTANCES_PER_KIND = 5;
+export const INSTANCES_PER_KIND = 5;
 /** Beyond this many questions in one round, each kind gets fewer, down to one instance. */
 const QUESTIONS_PER_ROUND = 100;
 const MAX_ROUNDS = 8;
@@ -47,10 +48,7 @@ export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: 
       accepting.push({ reader, answer });
       return;
     }
-    // Its report may be late, or tell of a failed hook. So its validator is asked about the present settings.
-    const control = await questions.ask([reader], new Map(), terms)[0];
-    const hasNoSay = control ? control.verdict === 'rejected' : await scheduler.share(rejectsPresent(state, reader));
-    if (!hasNoSay) found.rejection ??= { reader, answer };
+    if (await hasSay(parts, reader, terms)) found.rejection ??= { reader, answer };
   };
   let kinds: readonly Kind[] = [];
   let known: ReadonlySet<string> | null = null;
@@ -88,6 +86,33 @@ export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: 
   if (pendingCount > 0 && found.rejection === null) await new Promise<void>((resolve) => (wake = resolve));
   const unknown = kinds.flatMap(({ id, instances }) => (accepted.has(id) ? [] : (instances[0]?.[0] ?? [])));
   return { ...found, accepting, unknown };
+}
+
+/** Asks exactly these readers, for a change that they have accepted on top of other settings. */
+export async function firstRejection(
+  parts: PollParts,
+  readers: readonly Reader[],
+  layers: Layers,
+): Promise<Reply | null> {
+  if (readers.length === 0) return null;
+  const terms = { deadlineMs: parts.clock.nowMs() + MAX_WRITE_WAIT_MS, waitsForAbsent: false };
+  const answers = parts.questions.ask(readers, candidateFor(layers, readers), terms);
+  const { promise, resolve } = Promise.withResolvers<Reply>();
+  const hearing = readers.map(async (reader, at) => {
+    const answer = await answers[at];
+    if (answer?.verdict === 'rejected' && (await hasSay(parts, reader, terms))) resolve({ reader, answer });
+  });
+  return Promise.race([promise, Promise.all(hearing).then(() => null)]);
+}
+
+/** Whether a reader accepts the present settings. Its report may be late, or tell of a failed hook, so its validator is asked. */
+async function hasSay(
+  { reader: state, clock, questions }: PollParts,
+  reader: Reader,
+  terms: Parameters<Questions['ask']>[2],
+): Promise<boolean> {
+  const control = await questions.ask([reader], new Map(), terms)[0];
+  return control ? control.verdict !== 'rejected' : !(await schedulerOf(clock).share(rejectsPresent(state, reader)));
 }
 
 const leaseOf = (readers: readonly Reader[]): string => readers[0]?.leaseId ?? '';

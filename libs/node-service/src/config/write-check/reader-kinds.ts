@@ -5,6 +5,15 @@ import type { Layers } from './intended-writes.js';
 /** Instances that probably run the same code on the same settings. Each is the list of its readers of that view. */
 export type Kind = { readonly id: string; readonly instances: readonly (readonly Reader[])[] };
 
+/** One reader for each view of the written namespaces. */
+export function viewsOf(state: StateReader, layers: Layers, nowMs: number): readonly Reader[] {
+  const views = new Set<Reader>();
+  for (const prefix of layers.keys())
+    for (const group of state.readers.byView(prefix))
+      for (const each of group.values()) if (mayStillRead(state.auth, each, nowMs) && views.add(each)) break;
+  return [...views];
+}
+
 /** The kinds of reader that the writes touch. Their instances are in the order in which they should be asked. */
 export function* kindsOf(state: StateReader, layers: Layers, nowMs: number): Steps<readonly Kind[]> {
   const kinds = new Map<string, Map<LeaseId, Set<Reader>>>();

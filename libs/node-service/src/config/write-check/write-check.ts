@@ -3,7 +3,6 @@ import { schedulerOf } from '@latchkey/scheduler';
 import {
   audienceFor,
   isChangeCommand,
-  mayStillRead,
   namesOf,
   type Command,
   type CommandOrigin,
@@ -20,23 +19,15 @@ import { alteredValues } from './altered-values.js';
 import type { ConcurrentWrites } from './concurrent-writes.js';
 import { hiddenWrites } from './hidden-writes.js';
 import { intendedWrites, maySetOrDelete, type Layers } from './intended-writes.js';
-import { pollReaders, type PollParts, type Reply } from './poll-readers.js';
+import { firstRejection, pollReaders, type PollParts, type Reply } from './poll-readers.js';
+import { viewsOf } from './reader-kinds.js';
 import { paddedKeys, slippedKeys, slippedNamespace } from './slipped-keys.js';
-
-/** A busy follower is always a little behind, and must not catch up for each write. */
-const CATCH_UP_INTERVAL_MS = 100;
-
-/** How often a write asks again because another has passed meanwhile. */
-const MAX_REPEATED_POLLS = 2;
 
 /** Only ever the reason of a refusal, and never a warning. */
 const REJECTED = 'REJECTED';
 
 type Parts = PollParts & {
   readonly concurrent: ConcurrentWrites;
-  readonly readBarrier: () => Promise<unknown>;
-  /** Whether this node has entries that it has not applied, such as a reader's first report. */
-  readonly isBehind: () => boolean;
   readonly mayOf: (origin: CommandOrigin) => Guard['may'];
 };
 type Refusals = readonly (WireError | null)[];
@@ -65,12 +56,10 @@ export function refusalOf(warnings: readonly ConfigNote[]): WireError {
  * reader would see, or whose text has been altered. Silence is no objection.
  */
 export class WriteCheck {
-  private caughtUpAtMs = -Infinity;
-
   constructor(private readonly parts: Parts) {}
 
   /**
-   * Gives the refusal of each command, or null. Synchronous if nobody reads what they write.
+   * Gives the refusal of each command, or null. Synchronous if nobody reads what they write. Call it after a read barrier.
    * @param proposal must be passed to `ended` afterwards
    */
   refusals(
@@ -78,16 +67,12 @@ export class WriteCheck {
     origin: CommandOrigin,
     proposal: object,
   ): Refusals | Promise<Refusals> {
-    const { reader, clock, isBehind, mayOf } = this.parts;
+    const { reader, mayOf } = this.parts;
     const due = commands.map((each) => (each !== null && isChecked(each) ? each : null));
     const all = due.filter((each) => each !== null);
     if (all.length === 0) return [];
     const [layers, may] = [intendedWrites(reader, all), mayOf(origin)];
-    const mustCatchUp = clock.nowMs() >= this.caughtUpAtMs + CATCH_UP_INTERVAL_MS && isBehind();
-    if (mustCatchUp) this.caughtUpAtMs = clock.nowMs();
-    // A condition that fails here may hold at the leader.
-    const isQuiet = layers.size === 0 ? !isBehind() : this.viewsOf(layers).length === 0;
-    return !mustCatchUp && isQuiet && this.ownObjections(layers, may).length === 0
+    return this.viewsOf(layers).length === 0 && this.ownObjections(layers, may).length === 0
       ? []
       : this.judgeAll(due, may, proposal);
   }
@@ -101,9 +86,7 @@ export class WriteCheck {
     may: Guard['may'],
     proposal: object,
   ): Promise<Refusals> {
-    const { reader, clock, readBarrier } = this.parts;
-    this.parts.concurrent.started(proposal);
-    await readBarrier();
+    const { reader, clock } = this.parts;
     const all = commands.filter((each) => each !== null);
     const deadlineMs = clock.nowMs() + Math.min(...all.map(waitOf));
     // A burst of writes costs the readers one question, if all is well.
@@ -153,12 +136,9 @@ export class WriteCheck {
     );
     if (slips.length > 0) return refusalOf(slips);
     if (isAsked) return null;
-    for (let count = 0; count < MAX_REPEATED_POLLS && turn.isOvertaken(); count += 1) {
-      const { rejection } = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
-      if (rejection !== null) return refusalOf(this.rejectionBy(rejection, layers, may));
-    }
-    if (!(await turn.pass())) return null;
-    const { rejection } = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
+    // Only those that have answered, so that a silent one is not awaited twice.
+    const readers = poll.accepting.map((each) => each.reader);
+    const rejection = await turn.decide((all) => firstRejection(this.parts, readers, all));
     return rejection && refusalOf(this.rejectionBy(rejection, layers, may));
   }
 
@@ -180,15 +160,8 @@ export class WriteCheck {
     return [...alteredValues(reader, layers, may), ...paddedKeys(scene), ...slippedNamespace(scene)];
   }
 
-  /** One reader for each view of the written namespaces. */
   private viewsOf(layers: Layers): readonly Reader[] {
-    const { reader, clock } = this.parts;
-    const views = new Set<Reader>();
-    for (const prefix of layers.keys())
-      for (const group of reader.readers.byView(prefix))
-        for (const each of group.values())
-          if (mayStillRead(reader.auth, each, clock.wallTimeMs()) && views.add(each)) break;
-    return [...views];
+    return viewsOf(this.parts.reader, layers, this.parts.clock.wallTimeMs());
   }
 
   private rejectionBy({ reader: view, answer }: Reply, layers: Layers, may: Guard['may']): readonly ConfigNote[] {

@@ -1,0 +1,106 @@
+// Writes that a reader accepts one by one, and rejects together.
+import type { ConfigClient } from '@latchkey/sdk';
+import { describe, expect, it } from 'vitest';
+import type { z } from 'zod';
+import { Fleet, gate, Limits } from './fleet.js';
+import { slowLinks } from './slow-links.js';
+
+type Write = (config: ConfigClient, key: string) => Promise<unknown>;
+
+const LAYERS = ['app', 'team'];
+const set: Write = (config, key) => config.set(`limits/${key}`, 1);
+const check: Write = async (config, key) =>
+  (await config.rollout([{ key: `limits/${key}`, value: 1 }], { stages: [] })).done();
+
+/** Accepts at most `most` keys beside `max`. */
+const atMost = (most: number) => Limits.refine((value) => Object.keys(value).length <= most + 1, 'too many');
+
+async function storedCount(fleet: Fleet, writes: readonly Promise<unknown>[]): Promise<number> {
+  const outcomes = await fleet.finish(Promise.allSettled(writes));
+  await fleet.pass();
+  for (const each of outcomes) if (each.status === 'rejected') expect(String(each.reason)).toContain('too many');
+  return outcomes.filter(({ status }) => status === 'fulfilled').length;
+}
+
+describe.each([1, 3])('in a cluster of %i', (nodes) => {
+  async function writers(fleet: Fleet, count: number): Promise<readonly ConfigClient[]> {
+    const all: ConfigClient[] = [];
+    for (let at = 0; at < count; at += 1)
+      all.push((await fleet.connectTo(`n${1 + (at % nodes)}`)).config(LAYERS[at % 2] ?? ''));
+    return all;
+  }
+
+  it.each<[string, Write, Write]>([
+    ['two checks', check, check],
+    ['a check and a write', check, set],
+    ['two writes', set, set],
+  ])('%s in different layers are stored only if they are valid together', async (_name, one, other) => {
+    for (const most of [1, 2]) {
+      const fleet = await Fleet.start({ nodes });
+      await fleet.add({ layers: LAYERS, validate: atMost(most) });
+      const writes = (await writers(fleet, 2)).map((config, at) => (at === 0 ? one : other)(config, `k${at}`));
+      expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([most, ['current']]);
+    }
+  });
+
+  it.each([1, 7, 12])('as many of 12 writes are stored as the reader allows: %i', async (most) => {
+    const fleet = await Fleet.start({ nodes });
+    await fleet.add({ layers: LAYERS, validate: atMost(most) });
+    const writes = (await writers(fleet, 12)).map((config, at) => set(config, `k${at}`));
+    expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([most, ['current']]);
+  });
+
+  it('a write is not refused because of one that is refused itself', async () => {
+    const fleet = await Fleet.start({ nodes });
+    await fleet.add({ layers: LAYERS, validate: Limits.refine(({ k0, k1 }) => !(k0 && k1), 'too many') });
+    const writes = (await writers(fleet, 6)).map((config, at) => set(config, `k${at}`));
+    expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([5, ['current']]);
+  });
+
+  it('a silent instance does not let two writes pass each other', async () => {
+    const fleet = await Fleet.start({ nodes });
+    const { live } = await fleet.add({ layers: LAYERS, validate: atMost(1) });
+    const silent = Limits.refine(async (value) => Object.keys(value).length === 1 || gate().passed);
+    await fleet.add({ layers: LAYERS, validate: silent });
+    const writes = (await writers(fleet, 2)).map((config, at) => set(config, `k${at}`));
+    expect([await storedCount(fleet, writes), Object.keys(live.value).length]).toEqual([1, 2]);
+  });
+});
+
+it.each([[[]], [[1]]])('a roll-out with the stages %j aborts if a later write is invalid with it', async (stages) => {
+  const fleet = await Fleet.start();
+  const slow = gate();
+  // The first is the canary, and keeps the check open. Only the second objects.
+  const validate: z.ZodType<Limits> = Limits.refine(async ({ k0, k1 }) => !k0 || k1 || slow.passed.then(() => true));
+  await fleet.add({ layers: LAYERS, validate });
+  await fleet.add({ layers: LAYERS, validate: atMost(1) });
+  const plan = stages.length === 0 ? { stages } : { stages, bakeMs: 1_000 };
+  const rollout = await fleet.finish(fleet.config.rollout([{ key: 'limits/k0', value: 1 }], plan));
+  await fleet.pass();
+  await fleet.finish(set(fleet.operator.config('team'), 'k1'));
+  slow.open();
+  expect((await fleet.ended(rollout)).abort).toMatchObject({ cause: 'rejected' });
+  expect(await fleet.states()).toEqual(['current', 'current']);
+});
+
+it('two writes meet although the link between their nodes is slow', async () => {
+  const links = slowLinks();
+  const fleet = await Fleet.start({ nodes: 3 });
+  const [leader = '', follower = '', third = ''] = fleet.cluster.nodeIds.toSorted(
+    (one, other) => Number(other === fleet.cluster.leaderId) - Number(one === fleet.cluster.leaderId),
+  );
+  const clients = [await fleet.connectTo(follower), await fleet.connectTo(leader)];
+  const bothAsked = gate();
+  const validate = atMost(1).refine(
+    async (value) => Object.keys(value).length !== 2 || bothAsked.passed.then(() => true),
+  );
+  await fleet.add({ client: await fleet.connectTo(third), layers: LAYERS, validate });
+  const writes = clients.map((client, at) => set(client.config(LAYERS[at] ?? ''), `k${at}`));
+  void Promise.allSettled(writes);
+  await fleet.pass();
+  links.hold((to, from) => to !== third && from !== third);
+  bothAsked.open();
+  await fleet.pass(260);
+  links.release();
+  expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([1, ['current']]);
+});
