@@ -278,8 +278,7 @@ export class PartitionRunner {
           ]
         : [];
     if (timers.length === 0) this.#enter('running');
-    // A subscriber to the start may stop the partition before the handler is called.
-    let handling: Promise<unknown> = Promise.resolve();
+    let handling: Promise<unknown> = Promise.resolve(); // A subscriber to the start may stop the partition at once.
     signal.addEventListener('abort', () => {
       for (const timer of timers) timer.cancel();
       this.context = null;
