@@ -51,7 +51,7 @@ async function withServer(
   if (kind === 'embedded') return read({ dataDir: directory });
   const database = await startEmbeddedPostgres({ dataDirectory: directory, log: () => undefined, onInstall });
   try {
-    return await read({ databaseUrl: database.url });
+    return await read({ databaseUrl: `${database.url}?sslmode=disable` });
   } finally {
     await database.stop();
   }

@@ -72,7 +72,7 @@ async function restoreInto(
   if (node.dataDir !== undefined) return restoreNode({ nodeId: node.id, clusterId, peers, dataDir: node.dataDir });
   const database = await startDatabase({ dataDirectory: postgresDirectory(data, node.id), log: () => undefined });
   try {
-    return await restoreNode({ nodeId: node.id, clusterId, peers, databaseUrl: database.url });
+    return await restoreNode({ nodeId: node.id, clusterId, peers, databaseUrl: `${database.url}?sslmode=disable` });
   } finally {
     await database.stop();
   }

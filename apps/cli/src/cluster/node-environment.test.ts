@@ -89,6 +89,12 @@ describe('environment of a node', () => {
     expect(environment).not.toHaveProperty('LATCHKEY_ENDPOINTS');
   });
 
+  it("keeps the demands for the caller's own database from the one of up", () => {
+    const caller = { PGSSLROOTCERT: 'system', LATCHKEY_DATABASE_URL: 'postgres://x' };
+    expect(environmentOfSupervisedNode(DESCRIPTION, N1, caller)).not.toHaveProperty('PGSSLROOTCERT');
+    expect(environmentOfOneNode(DESCRIPTION, N1, caller)).toHaveProperty('PGSSLROOTCERT');
+  });
+
   it('names the known nodes when the asked one is not in the file', () => {
     expect(() => findNode(DESCRIPTION, 'n9')).toThrow('has no node "n9" (it has n1, n2)');
   });

@@ -142,7 +142,9 @@ export function environmentOfSupervisedNode(
   caller: Environment,
 ): Record<string, string> {
   const notInherited = new Set([...CLIENT_SETTINGS, ...OF_ONE_NODE, ...OF_THE_CLUSTER]);
-  return { ...nodeSettings(description, node), ...inherited(caller, notInherited) };
+  // The database is that of `up`, so what the caller's PG* variables demand is meant for another.
+  const own = Object.entries(caller).filter(([name]) => description.storage !== 'postgres' || !name.startsWith('PG'));
+  return { ...nodeSettings(description, node), ...inherited(Object.fromEntries(own), notInherited) };
 }
 
 function inherited(caller: Environment, except: ReadonlySet<string>): Record<string, string> {
