@@ -1,6 +1,7 @@
 // Nest injects no properties into the result of `useFactory` or `useValue`, and has no hook for one that it builds after the start.
 import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, LazyModuleLoader } from '@nestjs/core';
+import { FEATURE_OPTIONS } from '../config/config-source.js';
 import { intercepted } from '../intercepted.js';
 import { bindRuntime } from '../method-wrapper.js';
 import { DECLARED_OPTIONS } from '../module-options.js';
@@ -27,8 +28,9 @@ export class FactoryResults {
       this.#bind(provider.instance);
       for (const host of provider.getStaticTransientInstances()) this.#bind(host?.instance);
       const factory = provider.metatype;
-      // The factories of `forRoot` are recognised by their identity.
-      if (!factory || this.#factories.has(factory) || DECLARED_OPTIONS.has(factory)) continue;
+      // The factories of `forRoot` and `forFeature` are recognised by their identity.
+      if (!factory || [this.#factories, DECLARED_OPTIONS, FEATURE_OPTIONS].some((known) => known.has(factory)))
+        continue;
       provider.metatype = intercepted(factory, async (self, args) =>
         this.#bind(await Reflect.apply(factory, self, args)),
       );
