@@ -79,7 +79,8 @@ describe('a node that joins', () => {
 
   it('is not looked for at a link-local address, whoever proposed it', async () => {
     const first = await start('n1', {});
-    first.transport.setPeers([{ id: n0, address: 'http://169.254.169.254:80' }]);
+    // Without a zone, this address reaches no host even if the check fails.
+    first.transport.setPeers([{ id: n0, address: 'http://[fe80::1]:80' }]);
     expect(first.warnings).toEqual(['no valid address for peer n0']);
     const joiner = await start('n0', { n1: UNUSED_URL });
     first.transport.setPeers([{ id: n0, address: joiner.url() }]);
