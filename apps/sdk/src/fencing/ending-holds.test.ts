@@ -40,12 +40,13 @@ describe.each(
   it('ends the call at once, closes the connection, and then ends its transaction on the server', async () => {
     const { writing } = await hanging(source());
     const closed = Promise.withResolvers<void>();
-    const client = Object.assign(pool.clients[0] ?? expect.fail(), { end: vi.fn(() => closed.promise) });
+    const [client, end] = [pool.clients[0] ?? expect.fail(), vi.fn(() => closed.promise)];
+    Object.assign(client, { end });
     const query = vi.spyOn(pool, 'query');
     hold.end(LOSS);
     await expect(writing).rejects.toBe(LOSS);
     await microtasksDone();
-    expect([client.end.mock.calls.length, pool.releases.length, query.mock.calls]).toEqual([1, 1, []]);
+    expect([end.mock.calls.length, pool.releases.length, query.mock.calls]).toEqual([1, 1, []]);
     closed.resolve();
     await microtasksDone();
     expect(query.mock.calls).toEqual([[expect.stringContaining('pg_terminate_backend'), ['0']]]);
