@@ -1,13 +1,14 @@
 import { getEventListeners } from 'node:events';
+import { UNRETURNED_REPORT_MS } from '@latchkey/contracts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { A_MOMENT_MS, ClientWorld, track } from '../test-support/client-world.js';
 import { refused } from '../test-support/lease-world.js';
 import { openPromise, type OpenPromise } from '../test-support/manual-requests.js';
 import { RETRY_DELAY_MS } from '../waiting/backoff.js';
 import type { ElectionRunOptions } from './election-handle.js';
-import type { Leadership } from './leadership.js';
+import type { RunLeadership } from './leadership.js';
 
-type Term = OpenPromise<string> & { readonly leadership: Leadership };
+type Term = OpenPromise<string> & { readonly leadership: RunLeadership };
 
 /** A candidate whose function ends when the test says so. */
 async function candidate() {
@@ -16,7 +17,7 @@ async function candidate() {
   const terms: Term[] = [];
   const stop = new AbortController();
   const pass = (ms = A_MOMENT_MS) => world.clock.advance(ms);
-  const work = (leadership: Leadership): Promise<string> => {
+  const work = (leadership: RunLeadership): Promise<string> => {
     const term = { ...openPromise<string>(), leadership };
     terms.push(term);
     return term.promise;
@@ -28,7 +29,9 @@ async function candidate() {
   };
   const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => stderr.mockRestore());
+  const send = vi.spyOn(core.queues.reports, 'send').mockReturnValue();
   return {
+    reports: () => send.mock.calls.map(([event, , limitMs]) => [event, limitMs].join(' ').trim()),
     ...{ world, core, client, terms, stop, pass, run, stderr },
     first: () => terms[0] ?? expect.fail('it has not led'),
     entries: () => world.cluster.store.queue('elections', 'e').length,
@@ -114,6 +117,45 @@ describe('a term', () => {
       .mockImplementationOnce((request) => acquire(request).finally(() => interrupt(world)));
     await world.run();
     expect([world.terms, world.core.queues.heldCount]).toEqual([[], 0]);
+  });
+});
+
+describe('a leader that hangs or fails', () => {
+  it.each([
+    [0, ['failed 1000']],
+    [2, []],
+  ])('resigns at its progressTimeoutMs, after %i calls of progress, and reports %j', async (count, expected) => {
+    const { run, first, pass, entries, stderr, reports } = await candidate();
+    await run({ progressTimeoutMs: 1_000 });
+    for (let calls = 0; calls < count; calls += 1) await pass(600).then(first().leadership.progress);
+    await pass(900);
+    expect(entries()).toBe(1);
+    await pass(100 + A_MOMENT_MS);
+    expect([first().leadership.signal.reason.details, entries()]).toEqual([{ reason: 'progressTimeoutMs' }, 0]);
+    expect([reports(), stderr.mock.calls]).toEqual([expected, [[expect.stringContaining('and resigns')]]]);
+  });
+
+  it.each<[string, string[], (world: Candidate) => unknown]>([
+    ['lost', ['unreturned'], ({ core }) => core.session?.lose('the test expired it')],
+    ['resigned', [], ({ first }) => void first().leadership.resign()],
+  ])('and goes on after its term is %s reports %j', async (_, expected, end) => {
+    const world = await candidate();
+    await world.run();
+    end(world);
+    await world.pass(UNRETURNED_REPORT_MS);
+    expect(world.reports()).toEqual(expected);
+  });
+
+  it.each([
+    [false, ['failed']],
+    [true, []],
+  ])('with its own error (asked to stop: %s) reports %j', async (isStopping, expected) => {
+    const { run, first, pass, stop, reports } = await candidate();
+    await run();
+    if (isStopping) stop.abort();
+    first().reject(new Error('no database'));
+    await pass();
+    expect(reports()).toEqual(expected);
   });
 });
 

@@ -1,4 +1,5 @@
-import { expect, it, vi } from 'vitest';
+import { setImmediate } from 'node:timers/promises';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { chances } from '../../../../test/support/chances.js';
 import { microtasksDone } from '../../../../test/support/virtual-clock.js';
 import { track } from '../test-support/client-world.js';
@@ -63,4 +64,13 @@ it.each(['return', 'dispose'])('stops its source at a %s, and drops the items at
 
 it('tells a caller that waits for the opening of a refusal', async () => {
   await expect(numbers().stream.opened).rejects.toThrow('refused');
+});
+
+it('does not end the process if `opened` is read but not awaited, and rejects', async () => {
+  const unhandled = vi.fn<() => void>();
+  process.on('unhandledRejection', unhandled);
+  onTestFinished(() => void process.off('unhandledRejection', unhandled));
+  void numbers().stream.opened;
+  await setImmediate();
+  expect(unhandled).not.toHaveBeenCalled();
 });

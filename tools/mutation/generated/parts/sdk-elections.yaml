@@ -36,3 +36,6 @@ accepted:
         - result !== null → false (2)
         - this.#unanswered -= 1 → this.#unanswered += 1
         - this.#unanswered -= 1 → this.#unanswered += 1 (2)
+    - speed: A stopped stream keeps the rest of one batch, which nothing reads.
+      mutants:
+        - this.#letGo(); → ; (2)

@@ -59,6 +59,22 @@ describe('the signal of a timed hold', () => {
   });
 });
 
+describe('the end of a timed hold', () => {
+  it('is the limit of a fenced transaction', async () => {
+    const { world, hold } = await held();
+    expect([hold.limitMs, hold.ended.aborted]).toEqual([TRUSTED_MS - 1_000, false]);
+    await world.pass(TRUSTED_MS);
+    expect([hold.limitMs, hold.ended.aborted]).toEqual([0, true]);
+  });
+
+  it('is found by the check after a function, although no timer has fired', async () => {
+    const { world, hold } = await held();
+    expect([hold.checkLoss(), hold.isExpired]).toEqual([null, false]);
+    world.clock.freeze(HOLD_TTL_MS);
+    expect([hold.checkLoss(), hold.isExpired]).toMatchObject([because('expired'), true]);
+  });
+});
+
 describe('an extension', () => {
   it('counts from its last sending, and names the revision that it knows', async () => {
     const { world, requests, extend, respond, endMs } = await held();

@@ -1,4 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
+import { collectWholeHeap } from '../../../../../test/support/heap.js';
+import { holdOfToken } from '../../fencing/token-holds.js';
 import { leaseDeadlineMs } from '../../session/lease-deadline.js';
 import { REQUEST_TIMEOUT_MS, track } from '../../test-support/client-world.js';
 import { refusal } from '../../test-support/fake-store.js';
@@ -21,6 +24,17 @@ describe('a grant', () => {
     const hold = await world.acquire(() => world.clock.freeze(1_000));
     expect(hold).toMatchObject({ id: 'hold 1', name: 'cart', fencingToken: 5, remainingMs: TRUSTED_MS - 1_000 });
     expect(world.requests.sent).toEqual([]);
+  });
+
+  it('is found by a fence, through its token', async () => {
+    const { holds } = new HoldWorld();
+    const hold = await holds.acquire({ space: 'locks', name: 'cart' }, HOLD_TTL_MS, async (attempts) => {
+      attempts.begin();
+      attempts.granted({ holdId: attempts.id, revision: 5 });
+      return { fencingToken: 2 ** 38 };
+    });
+    expect(holdOfToken(2 ** 38, 'cart')).toBe(hold);
+    hold.gone();
   });
 
   it('that has taken over a tenth of the TTL starts its time again', async () => {
@@ -82,6 +96,7 @@ describe('a request that may have started a hold', () => {
   ] as const)('and fails with %s leads to %s, and %i releases', (code, next, count) => {
     const { attempts, discard } = begun();
     expect(attempts.failed(refused(code))).toBe(next);
+    expect(discard).toHaveBeenCalledTimes(count);
     attempts.discard();
     expect(discard).toHaveBeenCalledTimes(count);
   });
@@ -243,4 +258,15 @@ describe('the watch of a hold', () => {
       expect([hold.signal.reason]).toMatchObject([reason]);
     });
   });
+});
+
+it('keeps nothing of a watched hold that has ended', async () => {
+  const world = new HoldWorld();
+  world.holds.connected();
+  const hold = await world.acquire().then((state) => new WeakRef(state));
+  await world.pass();
+  await world.requests.respond('watchHold', refused('LEASE_NOT_FOUND'));
+  await setImmediate();
+  collectWholeHeap();
+  expect([hold.deref(), world.clock.armedTimerCount]).toEqual([undefined, 0]);
 });
