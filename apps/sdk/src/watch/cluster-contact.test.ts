@@ -80,6 +80,15 @@ describe('the contact with the cluster', () => {
     expect(clock.armedTimerCount).toBe(0);
     expect(() => contact.close()).not.toThrow();
   });
+
+  it('wakes no follower after its close', async () => {
+    const { clock, contact, wake } = await followed();
+    wake.mockClear();
+    contact.close();
+    for (const isKnown of [false, true]) contact.leaderKnown(isKnown);
+    await clock.advance(1_000);
+    expect(wake).not.toHaveBeenCalled();
+  });
 });
 
 describe('a confirmation', () => {
@@ -95,6 +104,38 @@ describe('a confirmation', () => {
     await requests.respond('leaseInfo', refused('LEASE_NOT_FOUND'));
     await requests.respond('leaseInfo');
     expect([await Promise.all(times), confirming.mock.calls.length]).toEqual([[1_000, 1_000, 4_000], 2]);
+  });
+
+  it('is asked for every three seconds, for the renewal that goes with it, while there is a leader', async () => {
+    const { clock, contact, unfollow } = await followed();
+    const askedAtMs: number[] = [];
+    contact.onConfirming = () => askedAtMs.push(clock.nowMs());
+    await clock.advance(2_750);
+    unfollow();
+    contact.follow(() => undefined);
+    await clock.advance(6_500);
+    contact.leaderKnown(false);
+    await clock.advance(6_000);
+    expect(askedAtMs).toEqual([3_000, 6_750, 9_750]);
+  });
+
+  it.each([
+    [249, 4_000],
+    [250, 4_500],
+  ])('that was asked for %i ms after a tick is followed by one at %i ms', async (afterMs, nextMs) => {
+    const { clock, contact } = await followed();
+    await clock.advance(afterMs);
+    void contact.confirm();
+    const askedAtMs: number[] = [];
+    contact.onConfirming = () => askedAtMs.push(clock.nowMs());
+    await clock.advance(4_000);
+    expect(askedAtMs).toEqual([nextMs]);
+  });
+
+  it('is not asked for by itself if nothing goes with it', async () => {
+    const { clock, requests } = await followed();
+    await clock.advance(2 * PROOF_INTERVAL_MS);
+    expect(requests.sent).toEqual([]);
   });
 
   it('that fails proves nothing, and is asked for again', async () => {

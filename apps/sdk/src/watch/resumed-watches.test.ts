@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { MAX_WATCHES_PER_CONNECTION, type WatchMessage, type WireEvent } from '@latchkey/contracts';
 import { describe, expect, it } from 'vitest';
 import { microtasksDone, VirtualClock } from '../../../../test/support/virtual-clock.js';
@@ -49,7 +50,7 @@ function setUp() {
   };
   const ops = (): string[] =>
     sent.map(({ request }) => [request['op'], request['fromRevision'] ?? request['watchId'] ?? []].flat().join(' '));
-  return { clock, hub, sent, changes, port, watch, tell, respond, ops };
+  return { clock, hub, requests, sent, changes, port, watch, tell, respond, ops };
 }
 
 describe('a watch', () => {
@@ -220,11 +221,57 @@ describe('a watch', () => {
     ]);
     expect([ops(), hub.size]).toEqual([['watch', 'watch', 'unwatch 1', 'unwatch 2', 'watch', 'unwatch 5'], 0]);
   });
+
+  it('leaves no listener on its signal, and the close leaves no timer', () => {
+    const { clock, hub, watch } = setUp();
+    const { signal } = new AbortController();
+    watch({ signal });
+    hub.contact.follow(() => undefined);
+    hub.close();
+    expect([getEventListeners(signal, 'abort'), clock.armedTimerCount]).toEqual([[], 0]);
+  });
+
+  it('is not closed on the node if its request was never sent', async () => {
+    const { port, watch, respond, ops } = setUp();
+    port.hasRoom = false;
+    const subscription = watch();
+    await respond(1, failure('TOO_MANY'));
+    expect([await read(subscription), ops()]).toEqual(['TOO_MANY', ['watch']]);
+  });
+});
+
+describe("the client's later writes", () => {
+  function holding(options: Partial<SubscriptionOptions> = {}) {
+    const world = setUp();
+    const holds = new Set<string>();
+    Object.assign(world.requests, { holdWrites: (which: string) => (holds.add(which), () => holds.delete(which)) });
+    return { ...world, holds, subscription: world.watch(options) };
+  }
+
+  it.each([
+    [{}, ['later']],
+    [{ fromRevision: 3 }, []],
+    [{ givesWay: true }, []],
+  ])('wait for a watch with %j only if it begins now', (options, expected) => {
+    expect([...holding(options).holds]).toEqual(expected);
+  });
+
+  it.each([
+    [created(1), 0],
+    [ended(failure('PERMISSION_DENIED')), 0],
+    [ended(failure('OVERLOADED', 'safe')), 0],
+    [ended(failure('UNAVAILABLE', 'safe')), 1],
+  ])('go out once the watch is open or over, or the node has no room for it (%#)', (message, count) => {
+    const { holds, tell } = holding();
+    tell(1, message);
+    expect(holds.size).toBe(count);
+  });
 });
 
 describe('a watch that gives way', () => {
   it("ends for another kind at the client's limit", async () => {
     const { hub, clock, watch } = setUp();
+    watch({ givesWay: true }).end(null);
     const yielding = watch({ givesWay: true });
     for (let count = 1; count < MAX_WATCHES_PER_CONNECTION; count += 1) watch();
     expect([await read(watch({ givesWay: true })), yielding.wantsEvents]).toEqual(['TOO_MANY', true]);
@@ -283,6 +330,22 @@ describe('another history', () => {
       epoch,
       2 - epoch,
     ]);
+  });
+
+  it.each([
+    ['a', true],
+    [null, false],
+  ])('with a lower revision and the id %s counts as a rollback: %s', async (id, isRolledBack) => {
+    const { hub, respond } = setUp();
+    const { history } = hub;
+    history.announced(id);
+    expect([history.id, history.isRolledBack]).toEqual([id, false]);
+    history.saw(9);
+    history.watchCreated(1, 'k');
+    await respond(1, { revision: 1 });
+    expect([history.epoch, history.isRolledBack]).toEqual([1, isRolledBack]);
+    for (const each of ['a', 'b']) history.announced(each);
+    expect([history.id, history.isRolledBack]).toEqual(['b', false]);
   });
 
   it('is looked for until a leader responds, and counts once however it is noticed', async () => {

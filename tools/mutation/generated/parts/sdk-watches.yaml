@@ -20,6 +20,10 @@ accepted:
       mutants:
         - from === null → false
         - this.#nextRevision === null → false (3)
+    - equivalent: The hub is the only host outside tests, and passes it.
+      mutants:
+        - this.host.answered?.() → this.host.answered()
+        - this.host.answered?.() → this.host.answered() (2)
   apps/sdk/src/watch/watch-hub.ts:
     - equivalent: Only narrows the type. An end has no revision to note, and a watch without an id nothing to delete.
       mutants:
