@@ -3,6 +3,7 @@ import { VirtualClock } from '../../../../test/support/virtual-clock.js';
 import type { FeedState } from '../config/live/config-feed.js';
 import { Hooks } from '../config/live/hooks.js';
 import { LiveValue } from '../config/live/live-value.js';
+import type { LostSettings } from '../config/live/lost-settings.js';
 import type { Standing } from '../config/live/reader-standing.js';
 import type { CanaryCandidate } from '../config/readers/reader.js';
 import { Sleeps } from '../waiting/sleeps.js';
@@ -46,7 +47,7 @@ export class LiveWorld {
   readonly value: LiveValue<Settings>;
   readonly #events: string[] = [];
 
-  constructor(isFromCluster = true) {
+  constructor(isFromCluster = true, lost?: LostSettings) {
     const { sleeps, health, candidateFailed } = this;
     const validate = { '~standard': { validate: async (input: Settings) => ({ value: await this.validate(input) }) } };
     const note = (event: string): void => void this.#events.push(event);
@@ -56,6 +57,7 @@ export class LiveWorld {
     this.value = new LiveValue<Settings>(
       {
         ...{ hooks: this.hooks, sleeps, candidateFailed, failed: () => note('failed') },
+        ...(lost && { lost }),
         changed: ({ value }) => note(`show ${value.text}`),
         accepted: ({ revision }) => note(`accept ${revision}`),
         settled: (standing) => this.standings.push(standing),

@@ -7,4 +7,4 @@ accepted:
     - equivalent: The error for a missing draft is caught anyway.
       mutants:
         - '{ force: true } → {}'
-        - true → false (8)
+        - true → false (7)

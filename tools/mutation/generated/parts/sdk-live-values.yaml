@@ -23,6 +23,8 @@ accepted:
     - equivalent: Only narrows the type. Each step has judged settings before, and an overlay has a candidate.
       mutants:
         - this.#judged?.reason → this.#judged.reason
+        - this.#judged?.content → this.#judged.content
         - suspect?.fail → suspect.fail
         - this.#judged !== null → true
+        - this.#judged !== null → true (2)
         - this.#judged === null → false (2)

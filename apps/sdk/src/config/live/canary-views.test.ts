@@ -1,4 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
+import { collectWholeHeap } from '../../../../../test/support/heap.js';
 import { track } from '../../test-support/client-world.js';
 import { refused } from '../../test-support/lease-world.js';
 import { canaryCandidate, LiveWorld, stateOf } from '../../test-support/live-world.js';
@@ -83,6 +85,30 @@ describe('a canary', () => {
     expect(await world.seen()).toBe('');
     views.opened();
     expect(await world.seen()).toBe('apply ax, show ax');
+  });
+
+  it('has adopted a candidate only when its listeners have heard of it', async () => {
+    const { world, read } = reader();
+    const heard = openPromise();
+    const parts = { value: world.value, source: { read }, announced: () => heard.promise };
+    const views = new CandidateViews(Object(parts), stateOf(1, 'a'));
+    views.opened();
+    const adopted = track(views.adopt(canaryCandidate('x')));
+    expect([await world.seen(), adopted.state]).toEqual(['apply ax, show ax', 'pending']);
+    heard.resolve();
+    expect([await world.seen(), adopted.state]).toEqual(['', 'resolved']);
+  });
+
+  it('keeps nothing of a candidate that it has dropped', async () => {
+    const { world, views } = reader();
+    // Without mocks, which would keep it.
+    const candidate = new WeakRef({ ...canaryCandidate('x'), confirm: () => Promise.resolve() });
+    await views.adopt(candidate.deref() ?? expect.fail());
+    views.dropAll();
+    await world.seen();
+    await setImmediate();
+    collectWholeHeap();
+    expect([candidate.deref(), views.hasSeen(stateOf(1, 'a'))]).toEqual([undefined, true]);
   });
 
   it('checks another candidate alone, and together with its own', async () => {

@@ -1,4 +1,4 @@
-import type { WireEvent, WireRecord } from '@latchkey/contracts';
+import { SECRET_MASK, type WireEvent, type WireRecord } from '@latchkey/contracts';
 import { describe, expect, it, vi } from 'vitest';
 import { microtasksDone } from '../../../../../test/support/virtual-clock.js';
 import { toJsonBytes } from '../../kv/text-codec.js';
@@ -101,6 +101,14 @@ describe('the feed of a namespace', () => {
     await tell(6, put('a', 6, SECRET));
     await reveal('two');
     expect((await next)?.settings).toEqual([{ ...setting('a', 'two'), secret: true }]);
+  });
+
+  it('carries a changed secret that it may not reveal as the mask', async () => {
+    const { feed, open, tell } = feedOf();
+    await open();
+    const next = feed.next();
+    await tell(6, put('a', 6, SECRET));
+    expect((await next)?.settings).toEqual([{ ...setting('a', SECRET_MASK), secret: true }]);
   });
 
   it('is at rest only while it waits for a write', async () => {

@@ -135,6 +135,16 @@ describe('loading the last good state', () => {
     expect(await file.load()).toEqual({ revision: 5, settings: [HOST], ageMs: 7_000, missingSecrets: [] });
   });
 
+  it.each([
+    ['history', { savedHistoryId: 'history' }],
+    [null, {}],
+  ])('gives the id of the history that it was saved in (%s)', async (historyId, expected) => {
+    const { file, stored } = fileOf();
+    await file.save(stateAt(5), 1, historyId);
+    expect(await file.load()).toStrictEqual({ ...stateAt(5), ageMs: 1, missingSecrets: [], ...expected });
+    expect('historyId' in stored()).toBe(historyId !== null);
+  });
+
   it('never calls it current, even if the clock was set back', async () => {
     const { file, store } = fileOf();
     store({ ...STORED, savedAt: '2026-02-01T00:00:00.000Z' });

@@ -4,6 +4,7 @@ import { canaryCandidate, LiveWorld, stateOf, type Settings } from '../../test-s
 import { openPromise } from '../../test-support/manual-requests.js';
 import type { CanaryCandidate } from '../readers/reader.js';
 import { DEFAULT_HOOK_TIMEOUT_MS } from './hooks.js';
+import { LostSettings } from './lost-settings.js';
 
 function store(world: LiveWorld, revision: number, text: string, isWrite = true): Promise<string> {
   void world.value.offerStored(stateOf(revision, text), isWrite);
@@ -120,6 +121,69 @@ describe('stored settings', () => {
   });
 });
 
+describe('a retry of apply', () => {
+  async function failed() {
+    const world = new LiveWorld();
+    world.broken.add('b').add('c');
+    await store(world, 2, 'b');
+    return world;
+  }
+
+  it.each([
+    ['settings that are in use', async () => new LiveWorld(), 'a', 0],
+    ['settings that wait for one', failed, 'b', 1],
+  ])('is not added by another read of %s', async (_, start, text, count) => {
+    const world = await start();
+    await store(world, 3, text, false);
+    expect(world.clock.armedTimerCount).toBe(count);
+  });
+
+  it('begins with the shortest pause for new settings', async () => {
+    const world = await failed();
+    await world.seen(7_000);
+    await store(world, 3, 'c');
+    expect(await world.seen(1_000)).toBe('apply c, apply a');
+  });
+
+  it('that waits for its turn is dropped for new settings', async () => {
+    const [world, slow, candidate] = [await failed(), openPromise<Settings>(), canaryCandidate('x')];
+    world.validate.mockReturnValueOnce(slow.promise);
+    await overlay(world, 'bx', [candidate], stateOf(2, 'b'));
+    await store(world, 3, 'c');
+    await world.seen(1_000);
+    candidate.isActive = false;
+    slow.resolve({ text: 'bx' });
+    expect(await world.seen()).toBe('apply c, failed, apply a');
+  });
+
+  it('does not replace a candidate', async () => {
+    const world = await failed();
+    await overlay(world, 'bx', [canaryCandidate('x')], stateOf(2, 'b'));
+    expect([world.clock.armedTimerCount, world.text]).toEqual([0, 'bx']);
+  });
+
+  it('is not made for settings that invalid ones have replaced', async () => {
+    const { world, candidate } = await canary();
+    await overlay(world, 'bx', [candidate], stateOf(2, 'b'));
+    world.broken.add('b');
+    await store(world, 3, 'bad');
+    expect([world.text, world.clock.armedTimerCount]).toEqual(['a', 0]);
+  });
+
+  it('makes the change that a write of equal settings would have made', async () => {
+    const world = new LiveWorld();
+    world.apply.mockRejectedValueOnce(new Error('busy'));
+    await store(world, 2, 'a');
+    expect(await world.seen(1_000)).toBe('apply a, show a, accept 2');
+  });
+
+  it('makes no change if the validator now rejects the settings', async () => {
+    const world = await failed();
+    world.validate.mockRejectedValueOnce(new Error('no longer valid'));
+    expect(await world.seen(1_000)).toBe('failed');
+  });
+});
+
 describe('the last valid value', () => {
   async function faulty() {
     const world = new LiveWorld();
@@ -144,6 +208,7 @@ describe('the last valid value', () => {
     expect(await store(world, 3, 'bad')).toBe('failed, apply a, failed, apply a');
     world.broken.clear();
     expect([await world.seen(1_000), world.standing]).toEqual(['apply a', [3, 1, 'bad is invalid']]);
+    expect(world.validate.mock.calls.map(([{ text }]) => text)).toEqual(['b', 'bad']);
   });
 
   it.each(['a new value', 'a close'])('is no longer tried after %s', async (end) => {
@@ -255,6 +320,39 @@ describe('a candidate', () => {
     expect([await overlay(world, 'x', [canaryCandidate('y'), candidate]), world.text]).toEqual([seen, 'a']);
     expect([world.validate.mock.calls.length, world.standings]).toEqual([validations, []]);
     expect(await store(world, 1, 'a', false)).toBe(seen && 'apply a');
+  });
+});
+
+describe('settings that a recreated cluster lacks', () => {
+  const recreated = () => new LiveWorld(true, new LostSettings({ epoch: 1, id: 'new', isRolledBack: false }, ['app']));
+  const only = (revision: number, ...keys: string[]) => ({
+    revision,
+    historyEpoch: 1,
+    settings: keys.map((key) => ({ key, value: 'new', namespace: 'app' })),
+  });
+  const offer = (world: LiveWorld, state: ReturnType<typeof only>) =>
+    world.value.offerStored(state, true).then(() => world.seen());
+
+  it('stay in use, are reported once, and keep the instance from counting as current until they are stored', async () => {
+    const world = recreated();
+    expect(await offer(world, only(2, 'other'))).toBe('apply a, show a, accept 2, failed');
+    expect(world.standing).toEqual([2, undefined, expect.stringContaining('lacks app/text')]);
+    expect(await offer(world, only(3, 'other'))).toBe('apply a, show a, accept 3');
+    expect([await offer(world, only(4, 'text')), world.standing]).toEqual([
+      'apply new, show new, accept 4',
+      [4, 4, null],
+    ]);
+  });
+
+  it('are not taken for deleted if it has none at all', async () => {
+    const world = recreated();
+    expect([await offer(world, only(2)), world.text]).toEqual(['failed', 'a']);
+  });
+
+  it('stay in use under a candidate', async () => {
+    const world = recreated();
+    await world.value.offerOverlay(only(2, 'other'), { state: only(2, 'x'), candidates: [canaryCandidate('x')] });
+    expect(world.value.current.value).toEqual({ text: 'a', x: 'new' });
   });
 });
 

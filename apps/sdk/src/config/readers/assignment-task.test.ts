@@ -105,6 +105,13 @@ describe('a check', () => {
     expect(reports()).toEqual([{ ...NO_FINDINGS, verdict, readers: [1, 2], defaulted: ['x', 'y'], isCut: false }]);
   });
 
+  it('asks its readers for their declared fields, and reports them, if the node wants them', async () => {
+    const { a, b, reports } = started('check', { timeoutMs: TIMEOUT_MS, wantsDeclared: true });
+    for (const each of [a, b]) await each.pass();
+    for (const each of [a, b]) await each.find({ declared: ['x'] });
+    expect([a.check.mock.calls, reports()]).toMatchObject([[[{ wantsDeclared: true }]], [{ declared: ['x'] }]]);
+  });
+
   it('stops the search for findings when half of its time is over, and reports without them', async () => {
     const { clock, a, b, reports } = started('check', { timeoutMs: TIMEOUT_MS });
     await clock.advance(1_000);

@@ -27,7 +27,8 @@ function instance() {
   const [isWanted, dropCandidates] = [vi.fn(() => true), vi.fn<() => void>()];
   const parts = { clock, lease, isWanted, dropCandidates, requests: requests.port, sleeps: new Sleeps(clock) };
   const participants = (readers: number[]) => readers.map(() => participant);
-  const watch = new AssignmentWatch(Object({ ...parts, participants, accepted: () => ({}), random: () => 0 }));
+  const accepted = vi.fn(() => ({}));
+  const watch = new AssignmentWatch(Object({ ...parts, participants, accepted, random: () => 0 }));
   onTestFinished(() => watch.stop());
   watch.open();
   const tell = (message: WatchMessage, id = requests.last('watchRollouts').id) => {
@@ -38,7 +39,7 @@ function instance() {
     const assignments = given.map((each) => ({ id: 1, role: 'canary', readers: [1], ...each }));
     return requests.respond('rolloutAssignments', { assignments });
   };
-  return { ...parts, requests, watch, participant, adopted, tell, assign };
+  return { ...parts, requests, watch, participant, adopted, accepted, tell, assign };
 }
 
 async function canary() {
@@ -47,6 +48,18 @@ async function canary() {
   await parts.assign({});
   return { ...parts, candidate: parts.adopted[0] ?? expect.fail('nothing was adopted') };
 }
+
+it('sends what it has accepted by the time its read leaves, and notes whether the cluster takes that', async () => {
+  const { requests, watch, accepted, tell, assign } = instance();
+  await requests.respond('watchRollouts');
+  accepted.mockReturnValue({ accepted: [7] });
+  const sent = requests.last('rolloutAssignments').options?.refresh?.(0);
+  expect([sent, watch.takesAccepted]).toEqual([{ op: 'rolloutAssignments', lease: 'me', accepted: [7] }, false]);
+  await requests.respond('rolloutAssignments', { assignments: [], takesAccepted: true });
+  expect(watch.takesAccepted).toBe(true);
+  await tell(PROGRESS).then(() => assign());
+  expect(watch.takesAccepted).toBe(false);
+});
 
 describe('a candidate', () => {
   it('is adopted once by each reader that it is assigned to as a canary, and only checked otherwise', async () => {
@@ -146,6 +159,27 @@ describe('the watch of assignments', () => {
     await clock.advance(10_000);
     expect(requests.open).toEqual(['watchRollouts']);
   });
+
+  it.each(['watchRollouts', 'rolloutAssignments'] as const)(
+    'repeats a refused %s after the shortest pause again, once it has succeeded, and not after its stop',
+    async (op) => {
+      const { clock, requests, watch, tell, assign } = await canary();
+      const refuse = async (): Promise<void> => {
+        await tell(op === 'watchRollouts' ? { type: 'ended', error: refusal(REFUSED) } : PROGRESS);
+        await (op === 'watchRollouts' ? assign({}) : requests.respond(op, refused(REFUSED)));
+      };
+      for (let count = 0; count < 2; count += 1) {
+        await refuse();
+        await clock.advance(250);
+        expect(requests.open).toEqual([op]);
+        if (op === 'watchRollouts') await requests.respond(op);
+        await assign({});
+      }
+      await refuse();
+      watch.stop();
+      expect(clock.armedTimerCount).toBe(0);
+    },
+  );
 
   it.each(['watch', 'read'])('ends the session if its %s finds that gone', async (source) => {
     const { requests, lease, tell } = await canary();
