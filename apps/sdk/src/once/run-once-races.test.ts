@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CORES } from '../client-internals.js';
 import { InvalidArgumentError, LatchkeyError } from '../errors/latchkey-error.js';
 import type { Latchkey } from '../latchkey.js';
+import * as optionWarnings from '../options/option-warnings.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { startVirtualCluster } from '../test-support/virtual-cluster.js';
 import { whenAborted } from '../waiting/races.js';
@@ -163,7 +164,8 @@ describe('after the function', () => {
   it.each(['UNAVAILABLE', 'OUTCOME_UNKNOWN', 'QUOTA_EXCEEDED'] as const)(
     'keeps the lock through %s, until it has recorded',
     async (code) => {
-      vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+      const warn = vi.spyOn(optionWarnings, 'warnOnce').mockReturnValue();
+      onTestFinished(() => warn.mockRestore());
       const { a, b, outcomeOf } = await start();
       let rival: Promise<string | undefined> | undefined;
       const result = a.runOnce('m', () => {
@@ -172,6 +174,7 @@ describe('after the function', () => {
         return 'a';
       });
       expect([await outcomeOf(result), await rival]).toEqual(['a', 'a']);
+      expect(warn.mock.calls.some(([each]) => each === 'LATCHKEY_RECORD_DELAYED')).toBe(code === 'QUOTA_EXCEEDED');
     },
   );
 

@@ -18,6 +18,7 @@ it('gives waiting and later callers the result of one long run', async () => {
   expect(warn).not.toHaveBeenCalled();
   expect(migrate).toHaveBeenCalledOnce();
   expect(onSkip.mock.calls).toMatchObject([[{ instance: { pid: process.pid }, expiresAt: null }]]);
+  expect(onSkip.mock.calls.flat().at(0)).not.toHaveProperty('resultError');
 });
 
 it('rejects with the error of an async onSkip, which would otherwise end the process', async () => {

@@ -12,6 +12,48 @@ const failures = (count: number, ranMs = 0) => ({
 const crashes = (delayMs: number, suspects = 1) => ({ [CRASHES]: { deaths: 2, suspects, position: 0, delayMs } });
 const timeline = ({ calls }: RunnerWorld) => calls.map(({ atMs, fencingToken }) => [atMs, fencingToken]);
 
+describe('a handler that does not call progress', () => {
+  const TIMEOUT = { progressTimeoutMs: 1_000 };
+
+  it.each([
+    [0, 3, 4_000],
+    [3, 4, 8_000],
+  ])('after %i failures is passed on at once as failure %i, and waits %i ms', async (before, count, backoffMs) => {
+    const world = await new RunnerWorld(before > 0 ? failures(before) : {}, TIMEOUT).start();
+    await world.pass(600).then(world.last.progress);
+    await world.pass(999);
+    expect(world.last.signal.aborted).toBe(false);
+    await world.pass(1);
+    const { reason } = world.last.signal;
+    expect([reason.details, world.entries[0]?.loss]).toEqual([{ reason: 'progressTimeoutMs' }, reason]);
+    expect(world.stored.get(FAILURES)).toMatchObject({ failures: count, ranMs: 1_000, error: reason.message });
+    expect([world.reported[0], world.log.warn.mock.calls]).toEqual([
+      'failing',
+      [[expect.stringContaining('passed on')]],
+    ]);
+    await world.finish();
+    await world.pass(backoffMs);
+    expect(timeline(world).join(' ')).toBe(`0,1 ${1_600 + backoffMs},2`);
+  });
+
+  it('keeps its lock until the offer is stored, although it has returned', async () => {
+    const [world, storing] = [await new RunnerWorld({}, TIMEOUT).start(), openPromise<undefined>()];
+    world.write.mockReturnValueOnce(storing.promise);
+    await world.pass(1_000);
+    await world.finish();
+    expect([world.entries[0]?.remainingMs, world.runner.state]).toEqual([10_000, 'failing']);
+    storing.resolve(undefined);
+    await world.pass();
+    expect(world.entries[0]?.remainingMs).toBe(0);
+  });
+
+  it('is reported as stuck if it does not return', async () => {
+    const world = await new RunnerWorld({}, TIMEOUT).start();
+    await world.pass(600_000);
+    expect([world.runner.state, world.calls.length]).toEqual(['stuck', 1]);
+  });
+});
+
 describe('a handler that throws', () => {
   it('is called again under the same hold, and from the third failure on is offered to other members', async () => {
     const world = await new RunnerWorld().start();

@@ -19,3 +19,9 @@ accepted:
     - equivalent: A call that is neither failing nor aborted is running, and has no stored failures to clear.
       mutants:
         - this.state === 'failing' → true
+    - equivalent: The release that follows aborts the hold too, and no call of the handler is left to see the reason.
+      mutants:
+        - hold.abort(); → ;
+    - speed: Only saves a microtask.
+      mutants:
+        - this.#givingUp !== null → true (2)
