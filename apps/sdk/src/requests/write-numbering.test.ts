@@ -340,3 +340,17 @@ describe('a frame', () => {
     expect(frames.slice(1)).toEqual([`null: ${MAX_REQUESTS_PER_FRAME + 1}`]);
   });
 });
+
+it.each([
+  ['all', '3', '1 2'],
+  ['later', '1 3', '2'],
+] as const)('holds %s writes back, and no read, until they are resumed', async (which, atOnce, resumed) => {
+  const world = new PipelineWorld();
+  const ids = async () => (await world.sent()).map((frame) => frame.split(': ')[1]).join(' ');
+  world.call(PUT);
+  const resume = world.pipeline.holdWrites(which);
+  for (const request of [PUT, GET]) world.call(request);
+  expect(await ids()).toBe(atOnce);
+  resume();
+  expect(await ids()).toBe(resumed);
+});

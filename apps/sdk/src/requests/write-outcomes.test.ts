@@ -1,3 +1,4 @@
+import { LARGE_BYTES } from '@latchkey/bytes';
 import type { ClientRequest, ErrorBody } from '@latchkey/contracts';
 import { describe, expect, it, vi } from 'vitest';
 import { SessionLostError } from '../errors/latchkey-error.js';
@@ -60,6 +61,15 @@ describe('a refusal', () => {
       expect(world.sessionRefused.mock.calls).toEqual(isSessionGone ? [['s1']] : []);
     }
     expect(results).toEqual(expected);
+  });
+
+  it.each(['a repeat', 'the credentials'])('of %s is the cause of the unknown outcome', async (subject) => {
+    const world = new PipelineWorld();
+    const outcome = world.call(PUT);
+    await world.reconnect();
+    if (subject === 'the credentials') world.pipeline.refuseAll(refused('PERMISSION_DENIED'));
+    await world.respond(1, 'PERMISSION_DENIED');
+    expect(outcome.value).toMatchObject({ code: 'OUTCOME_UNKNOWN', cause: { code: 'PERMISSION_DENIED' } });
   });
 
   it.each([
@@ -296,5 +306,36 @@ it('refuses new requests while all are refused, and for good after a close', asy
   pipeline.close();
   outcomes.push(world.call(PUT));
   expect([await world.sent(), outcomes.map(codeOf)]).toEqual([[], ['CLIENT_CLOSED', 'CLIENT_CLOSED']]);
+  expect(world.clock.armedTimerCount).toBe(0);
+});
+
+it('repeats after the shortest pause again, once a request has succeeded', async () => {
+  const world = new PipelineWorld();
+  const pausesMs: number[] = [];
+  for (const id of [1, 2]) {
+    world.call(PUT);
+    await world.respond(id, 'OVERLOADED');
+    const [refusedAtMs, count] = [world.clock.nowMs(), world.frames.length];
+    await world.clock.until(() => world.frames.length > count);
+    pausesMs.push(world.clock.nowMs() - refusedAtMs);
+    await world.respond(id);
+  }
+  expect(pausesMs[1]).toBe(pausesMs[0]);
+});
+
+it('awaits nothing under the old id of a request that it has sent under a new one', async () => {
+  const world = new PipelineWorld();
+  const outcome = world.call(ACQUIRE);
+  await world.respond(1, 'SEQUENCE_ACKNOWLEDGED');
+  await world.sent(BACKOFF_MS);
+  await world.respond(2);
+  expect([outcome.state, world.pipeline.awaitsAnswers]).toEqual(['resolved', false]);
+});
+
+it.each(['a repeat', 'a move to the leader'])('leaves no timer if it is closed while it waits for %s', async (wait) => {
+  const world = new PipelineWorld({ expectMove: () => 100 });
+  world.call(wait === 'a repeat' ? PUT : { ...PUT, value: new Uint8Array(LARGE_BYTES) });
+  await (wait === 'a repeat' ? world.respond(1, 'OVERLOADED') : world.sent());
+  world.pipeline.close();
   expect(world.clock.armedTimerCount).toBe(0);
 });

@@ -17,6 +17,10 @@ accepted:
       mutants:
         - requests.length === 1 → false
         - only !== undefined → false
+  apps/sdk/src/requests/pending-request.ts:
+    - equivalent: An error without details gets empty ones.
+      mutants:
+        - '[undefined, {}] → []'
   apps/sdk/src/requests/request-pipeline.ts:
     - equivalent: A flush drops whatever is not a pending request.
       mutants:
