@@ -182,7 +182,7 @@ describe('a refused acquire', () => {
   );
 
   it.each([
-    ['OUTCOME_UNKNOWN', { code: 'UNAVAILABLE', cause: { code: 'OUTCOME_UNKNOWN' } }],
+    ['OUTCOME_UNKNOWN', { code: 'UNAVAILABLE', cause: { code: 'OUTCOME_UNKNOWN' }, details: { endpoints: 'no node' } }],
     ['UNAVAILABLE', { message: 'UNAVAILABLE says the fake' }],
     ['LOCK_NOT_HELD', { code: 'LOCK_NOT_HELD' }],
   ] as const)('removes its entry after %s, before the next caller asks', async (code, expected) => {
