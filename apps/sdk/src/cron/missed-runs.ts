@@ -1,3 +1,4 @@
+import { withEndpoints } from '@latchkey/text';
 import type { CronHost } from './cron-definition.js';
 
 const LOG_INTERVAL_MS = 60_000;
@@ -23,7 +24,7 @@ export class MissedRuns {
     if (this.#pending === null) return;
     const { fromMs, toMs, error } = this.#pending;
     const times = fromMs === toMs ? timeOf(fromMs) : `the fire times from ${timeOf(fromMs)} to ${timeOf(toMs)}`;
-    this.host.log.error(`${this.name} was not started here for ${times}: ${String(error)}`);
+    this.host.log.error(`${this.name} was not started here for ${times}: ${withEndpoints(String(error), error)}`);
     this.#pending = null;
     this.#loggedAtMs = this.host.clock.nowMs();
   }

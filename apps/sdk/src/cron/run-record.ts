@@ -1,5 +1,6 @@
 import type { CronRunRecord, WireComparison } from '@latchkey/contracts';
 import { isOffSchedule, type JobView, type KeyChange, type RunEnd } from '@latchkey/job-status';
+import { withEndpoints } from '@latchkey/text';
 import type { ClientCore } from '../client-core.js';
 import { hasCode } from '../errors/latchkey-error.js';
 import { storedError } from '../jobs/failures.js';
@@ -175,7 +176,7 @@ export class RunRecord implements StoredRun {
         if (hasCode(error, 'QUOTA_EXCEEDED') && record.error !== null)
           return this.#store({ ...record, error: null }, view);
         if (!isOutage(error) && !hasCode(error, 'COMPACTED'))
-          return host.log.warn(`${job.name} could not record its outcome: ${String(error)}`);
+          return host.log.warn(`${job.name} could not record its outcome: ${withEndpoints(String(error), error)}`);
         if (!(await core.sleeps.sleep(RETRY_DELAY_MS))) return;
       }
     }

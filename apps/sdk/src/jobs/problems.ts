@@ -1,3 +1,4 @@
+import { withEndpoints } from '@latchkey/text';
 import { hasCode } from '../errors/latchkey-error.js';
 import { RETRY_DELAY_MS } from '../waiting/backoff.js';
 import { GLOBAL_CLOCK, type JobClock } from '../waiting/job-clock.js';
@@ -28,7 +29,7 @@ export class Problems {
   report(task: { readonly label: string }, error: unknown): void {
     clearTimeout(this.#clearTimers.get(task));
     const message = `${task.label} is not working: ${String(error)}`;
-    if (this.#byTask.get(task) !== message) this.logger.error(message);
+    if (this.#byTask.get(task) !== message) this.logger.error(withEndpoints(message, error));
     this.#byTask.set(task, message);
   }
 

@@ -1,4 +1,5 @@
 import { Inject, type FactoryProvider } from '@nestjs/common';
+import { withEndpoints } from '@latchkey/text';
 import { ListenerError, type LiveConfig as LiveObject } from '../../config/live-config.js';
 import { checkLiveOptions } from '../../config/live/live-options.js';
 import { hasCode } from '../../errors/latchkey-error.js';
@@ -57,7 +58,7 @@ export function liveConfigProvider(options: LiveConfigOptions): FactoryProvider<
       live.on('error', (error) => {
         if (error instanceof ListenerError) logFailure(`a change listener of ${opened.label} failed`, error.cause);
         else if (hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED')) runtime.problems.report(opened, error);
-        else logger.warn(`${opened.label} keeps its last good value: ${String(error)}`);
+        else logger.warn(`${opened.label} keeps its last good value: ${withEndpoints(String(error), error)}`);
       });
       return live;
     },
