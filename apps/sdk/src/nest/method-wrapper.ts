@@ -31,6 +31,7 @@ export type MethodCall = {
 export type Around = (call: MethodCall) => Promise<unknown>;
 type Callable = (...args: unknown[]) => unknown;
 type Check = (runtime: LatchkeyRuntime) => void;
+type Visitor = Readonly<Record<'visit' | 'visitInstance', (object: object) => void>>;
 
 export const labelOf = (target: object, key: string | symbol): string => `${target.constructor.name}.${String(key)}`;
 
@@ -124,11 +125,16 @@ export function onOverride({ target, key }: Method, wrap: (override: Method) => 
       Reflect.set(instance, key, method.bind(instance));
     else replace(instance, own, instance);
   };
-  Reflect.defineMetadata(OVERRIDES, [...visitorsOf(target), visitInstance], target);
+  Reflect.defineMetadata(OVERRIDES, [...visitorsOf(target), { visit, visitInstance }], target);
 }
 
-const visitorsOf = (target: object): readonly ((instance: object) => void)[] =>
-  Reflect.getMetadata(OVERRIDES, target) ?? [];
+const visitorsOf = (target: object): readonly Visitor[] => Reflect.getMetadata(OVERRIDES, target) ?? [];
+
+/** Wraps the overrides of a class before Nest builds it, because its constructor may hand one out as a listener. */
+export function wrapOverrides(type: unknown): void {
+  const prototype: object | undefined = typeof type === 'function' ? type.prototype : undefined;
+  if (prototype) for (const { visit } of visitorsOf(prototype)) visit(prototype);
+}
 
 /** Property injection also reaches request-scoped and lazily loaded providers, and keeps two applications in one process apart. */
 function injectRuntime(target: object): void {
@@ -143,7 +149,7 @@ function injectRuntime(target: object): void {
 /** Runs as soon as Nest has built the instance, because a route keeps the method that it finds before any hook. */
 function adopt(instance: object, runtime: unknown): void {
   Reflect.defineProperty(instance, RUNTIME, { value: runtime, configurable: true, writable: true });
-  for (const visit of visitorsOf(instance)) visit(instance);
+  for (const { visitInstance } of visitorsOf(instance)) visitInstance(instance);
 }
 
 /** Gives an instance its runtime, because Nest injects no properties into the result of `useFactory` or `useValue`. */

@@ -123,6 +123,28 @@ describe('an override of a @Locked method', () => {
     expect(await locksDuringCall(Bound)).toEqual(['orders/1', 'stock']);
   });
 
+  it('takes them in a listener that its constructor has registered', async () => {
+    const listeners: Orders['pay'][] = [];
+    class Listening extends withOverride() {
+      constructor() {
+        super();
+        listeners.push(this.pay.bind(this));
+      }
+    }
+    const client = (await startReplica({ providers: [Listening] })).get(Latchkey);
+    expect(await listeners[0]?.(1, client)).toEqual(['orders/1', 'stock']);
+  });
+
+  it.each([
+    ['an array', (orders: Orders) => [orders]],
+    ['an object', (orders: Orders) => ({ orders })],
+    ['a map', (orders: Orders) => new Map([['card', orders]])],
+  ])('takes them if a factory returns its instance in %s', async (_kind, collect) => {
+    const orders = new (withOverride())();
+    const app = await startReplica({ providers: [{ provide: 'all', useFactory: () => collect(orders) }] });
+    expect(await orders.pay(1, app.get(Latchkey))).toEqual(['orders/1', 'stock']);
+  });
+
   it('takes them as a route', async () => {
     const client = await cluster.connect();
     class Base {
@@ -291,6 +313,12 @@ describe('an override of a @LeaderOnly method', () => {
     const leader = (await startReplica({ providers })).get(Cleanup);
     await eventually(async () => expect(await leader.purge()).toBe('purged all'));
     expect(await (await startReplica({ providers })).get(Cleanup).purge()).toBeUndefined();
+  });
+
+  it('rejects if no replica could ever run it, because the start has not seen its class', async () => {
+    const provider = { provide: 'cleanup', useFactory: () => new Thorough(), scope: Scope.REQUEST };
+    const cleanup: Cleanup = await (await startReplica({ providers: [provider] })).resolve('cleanup');
+    await expect(cleanup.purge()).rejects.toThrow('Thorough.purge needs a singleton provider');
   });
 
   it('makes progress while its call of super does', async () => {

@@ -11,6 +11,7 @@ import { DiscoveryModule, ModulesContainer } from '@nestjs/core';
 import { Latchkey } from '../../latchkey.js';
 import { LatchkeyHealthIndicator } from '../health/latchkey.health.js';
 import { OutlastInterceptors } from '../locks/outer-calls.js';
+import { wrapOverrides } from '../method-wrapper.js';
 import { LATCHKEY_OPTIONS, type LatchkeyModuleOptions } from '../module-options.js';
 import { ClientFactory } from './client-factory.js';
 import { FactoryResults } from './factory-results.js';
@@ -53,7 +54,13 @@ class LatchkeyClosingModule implements OnApplicationBootstrap, OnModuleDestroy, 
     {
       provide: Latchkey,
       inject: [ClientFactory, LATCHKEY_OPTIONS],
-      useFactory: (factory: ClientFactory, options: LatchkeyModuleOptions) => factory.connect(options),
+      useFactory: (factory: ClientFactory, options: LatchkeyModuleOptions) => {
+        // Nest builds a class with a decorator only after the client, which its runtime needs.
+        const { discovery } = factory;
+        for (const { metatype } of [...discovery.getProviders(), ...discovery.getControllers()])
+          wrapOverrides(metatype);
+        return factory.connect(options);
+      },
     },
     LatchkeyRuntime,
     FactoryResults,

@@ -1,4 +1,5 @@
 // Nest injects no properties into the result of `useFactory` or `useValue`, and has no hook for one that it builds after the start.
+import { isMap, isProxy, isSet } from 'node:util/types';
 import { Inject, Injectable } from '@nestjs/common';
 import { DiscoveryService, LazyModuleLoader } from '@nestjs/core';
 import { FEATURE_OPTIONS } from '../config/config-source.js';
@@ -38,8 +39,20 @@ export class FactoryResults {
     }
   }
 
-  #bind(instance: unknown): unknown {
-    if (typeof instance === 'object' && instance !== null) bindRuntime(instance, this.runtime);
-    return instance;
+  #bind(result: unknown): unknown {
+    if (isObject(result))
+      for (const instance of [result, ...membersOf(result)])
+        if (isObject(instance)) bindRuntime(instance, this.runtime);
+    return result;
   }
+}
+
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+
+/** Nest has no providers with several values, so a factory returns those in a collection. No getter is called. */
+function membersOf(result: object): Iterable<unknown> {
+  if (isProxy(result)) return [];
+  if (Array.isArray(result) || isMap(result) || isSet(result)) return result.values();
+  if (Object.getPrototypeOf(result) !== Object.prototype) return [];
+  return Object.values(Object.getOwnPropertyDescriptors(result)).map(({ value }) => value);
 }

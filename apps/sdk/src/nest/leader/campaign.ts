@@ -115,12 +115,11 @@ export class Campaign implements Task {
       const leadership = await (this.#beforeStart ??= client.election(this.name).campaign(null));
       return { signal: leadership.signal, fencingToken: leadership.fencingToken, leadership };
     }
-    const advice = hasStarted
-      ? ''
-      : " yet; a call during the start needs { startEarly: true }, and must come after its provider's onModuleInit";
-    warnOnce(
-      `${label} was skipped, because ${runsJobs ? `this replica is no candidate in ${this.label}${advice}` : 'runJobs is false'}`,
-    );
+    // Every replica would skip every call.
+    if (hasStarted && runsJobs)
+      throw new Error(`@LeaderOnly on ${label} needs a singleton provider, so that the start joins ${this.label}`);
+    const tooEarly = `this replica is no candidate in ${this.label} yet; a call during the start needs { startEarly: true }, and must come after its provider's onModuleInit`;
+    warnOnce(`${label} was skipped, because ${runsJobs ? tooEarly : 'runJobs is false'}`);
     return null;
   }
 
