@@ -45,7 +45,7 @@ export const FIXES_2_0_SECRETS = [
     id: 'lagging-node-logs-plain-text',
     breaks: 'a refused password stays in every store',
     file: 'libs/node-service/src/config/commit/validating-proposer.ts',
-    find: 'this.parts\n      .readBarrier()',
+    find: 'this.parts.readBarrier()',
     replace: 'Promise.resolve()',
     tests: ['test/e2e/live/lagging-node.test.ts'],
     undoes: { release: '2.0.0', fix: 'had not yet applied a secret' },

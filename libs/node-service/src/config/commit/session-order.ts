@@ -1,4 +1,4 @@
-import type { Clock } from '@latchkey/replica';
+import type { Clock, Timer } from '@latchkey/replica';
 
 /**
  * The longest that a write holds back later ones. It exceeds an ordinary validation, including the start of a child
@@ -17,25 +17,33 @@ export class SessionOrder {
     return this.lastTurns.size > 0 && this.lastTurns.has(session);
   }
 
-  /** Calls `propose` once `ready` has resolved and the session's earlier writes no longer hold it back. */
+  /**
+   * Calls `propose` once `ready` has resolved and the session's earlier writes no longer hold it back.
+   * @param caughtUp the validation, and so the limit on the hold, begins only then
+   */
   async inTurn<Ready, Result>(
     session: string,
     ready: Ready | Promise<Ready>,
     propose: (ready: Ready) => Promise<Result>,
+    caughtUp?: Promise<unknown>,
   ): Promise<Result> {
     const earlier = this.lastTurns.get(session);
     const { promise: released, resolve: release } = Promise.withResolvers<void>();
-    const timer = this.clock.setTimer(MAX_HOLD_MS, release);
+    let timer: Timer | undefined;
     const turn = Promise.all([earlier, released]).then(() => {
       if (this.lastTurns.get(session) === turn) this.lastTurns.delete(session);
     });
     this.lastTurns.set(session, turn);
     try {
-      const [value] = await Promise.all([ready, earlier]);
+      const limitHold = async (): Promise<void> => {
+        if (caughtUp !== undefined) await caughtUp;
+        timer = this.clock.setTimer(MAX_HOLD_MS, release);
+      };
+      const [value] = await Promise.all([ready, earlier, limitHold()]);
       // Not awaited: the next write may be proposed before this one is applied.
       return propose(value);
     } finally {
-      timer.cancel();
+      timer?.cancel();
       release();
     }
   }

@@ -27,7 +27,7 @@ const session = (...sequences: number[]): CommandOrigin => ({
   sequences,
 });
 
-function world() {
+function world(readBarrier = async (): Promise<unknown> => undefined) {
   const [clock, log] = [new VirtualClock(), new LocalLog()];
   const { machine: reader } = log;
   log.apply([{ type: 'clusterUpdate', version: 9, quotaBytes: 0 }, grant(1)]);
@@ -44,7 +44,7 @@ function world() {
     // The fake has only the two members that the validating proposer calls.
     proposer: { propose, isGated } as unknown as Proposer,
     reader,
-    readBarrier: async () => undefined,
+    readBarrier,
     checker: new SchemaChecker({ reader, sealer, jobs, scheduler }),
     secrets,
     order: new SessionOrder(clock),
@@ -282,4 +282,22 @@ it('says which commands need a newer cluster version', () => {
     true,
     false,
   ]);
+});
+
+describe('a write of settings that waits until its node has caught up', () => {
+  const LONG_OUTAGE_MS = 4_000;
+
+  it.each<[string, Command, CommandOrigin | undefined]>([
+    ['a later write', put('done', '1'), session(2)],
+    ['the end of its session', { type: 'leaseRevoke', leaseId: lease(1) }, undefined],
+  ])('is proposed before %s', async (_name, later, origin) => {
+    const caughtUp = Promise.withResolvers<void>();
+    const { clock, proposer, propose, valueOf } = world(() => caughtUp.promise);
+    const writes = [proposer.propose([set('max', 1)], session(1)), proposer.propose([later], origin)];
+    await clock.advance(LONG_OUTAGE_MS);
+    expect(propose).not.toHaveBeenCalled();
+    caughtUp.resolve();
+    await Promise.all([...writes, clock.settle()]);
+    expect([valueOf('max'), propose.mock.calls.map(([[first]]) => first === later)]).toEqual(['1', [false, true]]);
+  });
 });

@@ -103,8 +103,11 @@ export class ValidatingProposer {
   ): Promise<BatchResult> {
     if (commands.some(maySetOrDelete) || commands.some(sweepsSettings))
       return this.attempt(commands, origin, MAX_ATTEMPTS);
-    return origin.type === 'session' && this.order.isHeld(origin.leaseId)
-      ? this.order.inTurn(origin.leaseId, null, () => this.proposer.propose(commands, origin, options))
+    // A client that closes revokes its session, which must not overtake the writes that it has sent.
+    const [first] = commands;
+    const session = first?.type === 'leaseRevoke' ? first.leaseId : origin.type === 'session' ? origin.leaseId : null;
+    return session !== null && this.order.isHeld(session)
+      ? this.order.inTurn(session, null, () => this.proposer.propose(commands, origin, options))
       : this.proposer.propose(commands, origin, options);
   }
 
@@ -162,13 +165,15 @@ export class ValidatingProposer {
     attemptsLeft: number,
   ): Promise<BatchResult> {
     // A lagging node may lack a secret. `apply` would refuse the plain value too, but only once it is in every store.
-    const validating = this.parts
-      .readBarrier()
+    const caughtUp = this.parts.readBarrier();
+    const validating = caughtUp
       .then(() => this.validate(commands, origin))
       .then((validated) => this.reviewed(validated, origin, commands));
     const propose = ({ checked }: Validated): Promise<BatchResult> => this.proposer.propose(checked, origin);
     const result = await (
-      origin.type === 'session' ? this.order.inTurn(origin.leaseId, validating, propose) : validating.then(propose)
+      origin.type === 'session'
+        ? this.order.inTurn(origin.leaseId, validating, propose, caughtUp)
+        : validating.then(propose)
     ).finally(() => this.parts.writeCheck.ended(commands));
     const { prepared, checks } = await validating;
     const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>
