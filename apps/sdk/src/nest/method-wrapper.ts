@@ -60,7 +60,12 @@ export function wrapMethod(
 ): object {
   const original = descriptor.value as Callable;
   if (!Reflect.hasMetadata(RUNTIME, target)) injectRuntime(target);
-  Reflect.defineMetadata(RUNTIME, [...checksOf(target), check], target);
+  // Only its author knows whether an override's work around `super` is meant to run under the decorator.
+  const inherits = `${labelOf(target, key)} is an override, so all of it runs under the decorator that it inherits. Repeat the decorator on it to confirm that, or give it another name`;
+  const warn: Check = (runtime) => {
+    if (isOverride) runtime.warnOnce(inherits);
+  };
+  Reflect.defineMetadata(RUNTIME, [...checksOf(target), check, warn], target);
 
   async function wrapper(this: { [RUNTIME]?: unknown } | undefined, ...args: unknown[]): Promise<unknown> {
     const runtime = this?.[RUNTIME] ?? findRuntime(this);
@@ -71,6 +76,7 @@ export function wrapMethod(
       throw new Error(
         `${labelOf(target, key)} must be called on a provider or controller that Nest has built, and ${NEEDS_MODULE}`,
       );
+    warn(runtime);
     const proceed = (held: HeldLock, isCurrent?: () => boolean): Promise<unknown> => {
       for (const index of lockParameters(target, key, isOverride)) args[index] = held;
       return callHolding({ held, isCurrent, label: labelOf(target, key) }, () => original.apply(this, args));
@@ -120,6 +126,8 @@ export function onOverride({ target, key }: Method, wrap: (override: Method) => 
     const own: unknown = Reflect.get(instance, key);
     const method: Callable | undefined = isMethod(prototype, key) ? Reflect.get(prototype, key) : undefined;
     if (typeof own !== 'function' || own === method) return;
+    // A proxy may make a new function at each read, which calls the method.
+    if (method !== undefined && !Object.hasOwn(instance, key)) return;
     // A constructor can bind the override before it is wrapped.
     if (method !== undefined && own.name === `bound ${method.name}` && own.length === method.length)
       Reflect.set(instance, key, method.bind(instance));

@@ -76,7 +76,9 @@ describe('an override of a @Locked method', () => {
         const built = await module.resolve(name);
         expect([name, await (built.orders ?? built).pay(1, client)]).toEqual([name, ['orders/1', 'stock']]);
       }
-      expect(logged).toEqual([]);
+      expect(new Set(logged.map((line) => line.includes('.pay is an override, so all of it runs under')))).toEqual(
+        new Set([true]),
+      );
     }
 
     it('takes its locks, however the provider is built', async () => {
@@ -145,6 +147,28 @@ describe('an override of a @Locked method', () => {
     expect(await orders.pay(1, app.get(Latchkey))).toEqual(['orders/1', 'stock']);
   });
 
+  it('is not seen in a proxy that only wraps each method as it is read', async () => {
+    const traced = new Proxy(new (class extends Orders {})(), {
+      get(target, key, receiver) {
+        const value = Reflect.get(target, key, receiver);
+        return key === 'pay' ? (...args: unknown[]) => value.apply(target, args) : value;
+      },
+    });
+    const app = await startReplica({ providers: [{ provide: Orders, useFactory: () => traced }] });
+    expect([await traced.pay(1, app.get(Latchkey)), logged]).toEqual([['orders/1', 'stock'], []]);
+  });
+
+  it('leaves a mock of the loader of lazy modules as it is', async () => {
+    const loader = { load: vi.fn<() => string>(() => 'module') };
+    const app = await Test.createTestingModule({ imports: [LatchkeyModule.forRoot(cluster.connectOptions)] })
+      .overrideProvider(LazyModuleLoader)
+      .useValue(loader)
+      .compile();
+    onTestFinished(() => app.close());
+    expect(loader.load()).toBe('module');
+    expect(loader.load).toHaveBeenCalledOnce();
+  });
+
   it('takes them as a route', async () => {
     const client = await cluster.connect();
     class Base {
@@ -172,7 +196,7 @@ describe('an override of a @Locked method', () => {
         return heldLocks(client);
       }
     }
-    expect(await locksDuringCall(Own)).toEqual(['own']);
+    expect([await locksDuringCall(Own), logged]).toEqual([['own'], []]);
   });
 
   it('gets the lock in the parameter that has @CurrentLock in the base class', async () => {
@@ -332,6 +356,6 @@ describe('an override of a @LeaderOnly method', () => {
       await cluster.advanceTime(4_000);
     }
     done.resolve();
-    expect([await purging, logged]).toEqual(['purged all', []]);
+    expect([await purging, logged]).toEqual(['purged all', [expect.stringContaining('Thorough.purge is an override')]]);
   });
 });

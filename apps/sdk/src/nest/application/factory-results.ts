@@ -19,8 +19,15 @@ export class FactoryResults {
     @Inject(LazyModuleLoader) loader: LazyModuleLoader,
   ) {
     this.#bindProviders();
-    const load = loader.load.bind(loader);
-    loader.load = (...args) => load(...args).finally(() => this.#bindProviders());
+    // A test may have replaced it.
+    if (!(loader instanceof LazyModuleLoader)) return;
+    const [load, loaded] = [loader.load.bind(loader), new WeakSet<object>()];
+    loader.load = async (...args) => {
+      const module = await load(...args);
+      if (!loaded.has(module)) this.#bindProviders();
+      loaded.add(module);
+      return module;
+    };
   }
 
   #bindProviders(): void {
