@@ -43,6 +43,7 @@ describe('a Postgres address', () => {
     ['Host=db;Password=secret', 'not of the form'],
     ["host=db password='secret", 'not of the form'],
     ['service=secret', 'pg_service.conf'],
+    ['postgres://lk:secret@db?service=secret', 'pg_service.conf'],
   ])('refuses %j without showing it', (text, message) => {
     const read = (): unknown => clientConfig(parseConnectionString(text));
     expect(read).toThrow(message);

@@ -22,14 +22,13 @@ export function parseConnectionString(text: string): ConnectionParameters {
   const url = URL_FORM.exec(text.trim());
   const entries = url === null ? keywordEntries(text.trim()) : urlEntries(url);
   const parameters: ConnectionParameters = Object.fromEntries(entries.filter(([, value]) => value !== ''));
-  const { host = '', port, service } = parameters;
+  const { host = '', port } = parameters;
   if (!host.startsWith('/') && `${host}${port ?? ''}`.includes(',')) {
     throw invalidAddress('names several hosts; a node needs one address that leads to the primary');
   }
   if (port !== undefined && (!/^\d+$/.test(port) || Number(port) < 1 || Number(port) > MAX_PORT)) {
     throw invalidAddress('has an invalid port; in a password, write "/" as %2F and "?" as %3F');
   }
-  if (service !== undefined && host === '') throw invalidAddress('names a service; pg_service.conf is not read');
   return parameters;
 }
 

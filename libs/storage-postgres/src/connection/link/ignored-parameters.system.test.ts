@@ -14,7 +14,7 @@ const KEYWORDS = `host=h hostaddr=192.0.2.1 port=6543 dbname=other user=u passwo
   replication=database sslmode=disable sslnegotiation=direct sslcompression=1 sslkeylogfile=f
   sslpassword=p sslsni=0
   ssl_max_protocol_version=TLSv1.2 min_protocol_version=3.2 max_protocol_version=3.2 krbsrvname=k gsslib=gssapi gssdelegation=1
-  scram_client_key=k scram_server_key=k service=s target_session_attrs=standby load_balance_hosts=random oauth_issuer=i
+  scram_client_key=k scram_server_key=k target_session_attrs=standby load_balance_hosts=random oauth_issuer=i
   oauth_client_id=i oauth_client_secret=s oauth_scope=s`.split(/\s+/);
 
 describe('what a node ignores in an address', () => {

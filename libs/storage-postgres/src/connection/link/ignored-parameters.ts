@@ -17,7 +17,6 @@ const UNUSED: ReadonlyMap<string, Unused> = new Map(
     keepalives: { met: ['1'] },
     load_balance_hosts: { variable: 'PGLOADBALANCEHOSTS', met: ['disable'] },
     passfile: { advice: 'set PGPASSFILE instead' },
-    service: { variable: 'PGSERVICE', advice: 'pg_service.conf is not read' },
     ssl_max_protocol_version: { variable: 'PGSSLMAXPROTOCOLVERSION', met: ['TLSv1.3'] },
     sslcompression: { met: ['0'] },
     sslsni: { variable: 'PGSSLSNI', met: ['1'] },

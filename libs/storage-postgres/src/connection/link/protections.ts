@@ -20,6 +20,12 @@ const PROTECTIONS: Readonly<Record<string, Protection>> = {
   require_auth: { variable: 'PGREQUIREAUTH', met: null },
   requirepeer: { variable: 'PGREQUIREPEER', met: [], advice: "remove it, and restrict the socket's directory" },
   requiressl: { variable: 'PGREQUIRESSL', met: ['0', '1'], advice: 'use sslmode instead' },
+  // Its entry may ask for any of the others.
+  service: {
+    variable: 'PGSERVICE',
+    met: [],
+    advice: 'pg_service.conf is not read, so put its settings in the address instead',
+  },
   ssl_min_protocol_version: {
     variable: 'PGSSLMINPROTOCOLVERSION',
     met: ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'],
