@@ -1,10 +1,12 @@
 // @module-tag posix
 import { describe, expect, it } from 'vitest';
+import { callCli } from '../../support/in-process-cli.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
 import { createManagedDatabase } from '../../support/managed-postgres.js';
 import { queryOnce } from '../../support/postgres.js';
 import { ServerCluster } from '../../support/server-cluster.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
+import { waitFor } from '../../support/wait-for.js';
 import { clientOf, PairProcess } from './pair.js';
 
 const DATABASE_EXIT_CODE = 4;
@@ -91,5 +93,40 @@ describe('the start of processes with LATCHKEY_STANDBY', { tags: ['postgres'] },
     expect((await program.ended).code).toBe(DATABASE_EXIT_CODE);
     expect(program.stderr).toContain('also has n2, n3');
     expect(await readStore()).toEqual(before);
+  });
+
+  it('never serves from the store of a cluster that grows, whether it was left running or starts again', async () => {
+    await using cluster = await ServerCluster.start({ size: 1, storage: 'postgres' });
+    const url = cluster.databaseUrl('n1');
+    const [store] = await queryOnce(url, 'SELECT cluster_id FROM latchkey.store');
+    const launch = () => PairProcess.launch(url, { LATCHKEY_CLUSTER_ID: String(store?.['cluster_id']) });
+    const succeeds = (...words: string[]) =>
+      waitFor(words.join(' '), async () => (await callCli([cluster.url('n1')], words)).code === 0 || null);
+    const isRefused = async ({ program }: PairProcess, others: string): Promise<void> => {
+      expect((await program.ended).code).toBe(DATABASE_EXIT_CODE);
+      expect(program.stderr).toContain(`also has ${others}`);
+    };
+    await cluster.stop('n1');
+    const leftRunning = await launch();
+    await leftRunning.ready();
+    cluster.startNode('n1');
+    await leftRunning.program.printed(/takes no clients/);
+    await succeeds('kv', 'put', 'key', 'kept');
+    for (const id of ['n2', 'n3']) {
+      await cluster.addNode(id, ['n1']);
+      cluster.startNode(id);
+      await succeeds('member', 'add', id, cluster.peerUrl(id));
+    }
+
+    // The check before the claim does not find learners, so n1 loses the store and must be restarted.
+    const startedAgain = await launch();
+    await isRefused(startedAgain, 'n2, n3');
+    expect(await cluster.ended('n1')).toBe(DATABASE_EXIT_CODE);
+    await isRefused(leftRunning, 'n2, n3');
+    expect([startedAgain.takeovers, leftRunning.takeovers]).toEqual([0, 1]);
+
+    cluster.startNode('n1');
+    for (const id of ['n2', 'n3']) await succeeds('member', 'promote', id);
+    expect((await callCli([cluster.url('n3')], ['kv', 'get', 'key'])).stdout).toContain('kept');
   });
 });
