@@ -33,6 +33,8 @@ const COPY_PAUSE_MS = 1_000;
 
 /** Opens and closes the files that the stores of one node share. */
 export class StoreDirectory {
+  /** Runs after the last write. Its errors are ignored. */
+  beforeClose: () => void = () => undefined;
   private opening: Promise<StoreFiles> | null = null;
   private closing: Promise<void> | null = null;
   private files: StoreFiles | null = null;
@@ -113,6 +115,7 @@ export class StoreDirectory {
   private async closeFiles(): Promise<void> {
     const files = await this.opening?.catch(() => null);
     if (files === undefined || files === null) return;
+    await files.log.exclusive(async () => this.beforeClose()).catch(() => undefined);
     // A store that is not sealed opens as after a crash.
     await files.log.exclusive(() => this.owned().segments.seal()).catch(() => undefined);
     await Promise.all([files.state.close(), files.log.close()]);

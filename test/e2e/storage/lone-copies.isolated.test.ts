@@ -20,7 +20,7 @@ const SMALL_STEP = 1_000;
 const MOVES = ['restart', 'save', 'replace', 'overwrite'] as const;
 
 /** Runs a node with default settings, and returns the revision of a write, which is what a token would be. */
-async function serve(variables: Variables): Promise<number> {
+async function serve(variables: Variables, beforeWrite?: () => void): Promise<number> {
   const settings = readSettings({ LATCHKEY_CLIENT_PORT: '0', LATCHKEY_LOG_LEVEL: 'silent', ...variables });
   const node = await startNode(settings, createLoggers({ nodeId: 'n1', levels: settings.logLevels }), {
     onFailed: (error) => expect.fail(String(error)),
@@ -32,6 +32,7 @@ async function serve(variables: Variables): Promise<number> {
       return ok ? node.clusterNode.state.reader.revision : null;
     });
   try {
+    if (beforeWrite !== undefined) await write().then(beforeWrite);
     return await write();
   } finally {
     await node.stop();
@@ -65,6 +66,31 @@ describe('the only node of a cluster', () => {
       }
     },
   );
+
+  it('repeats no token after a move to a copy of its directory and back', async () => {
+    const [original, copy] = [scratchDirectory(), scratchDirectory()];
+    await serve({ LATCHKEY_STORAGE: 'embedded', LATCHKEY_DATA_DIR: original });
+    cpSync(original, copy, { recursive: true });
+    let last = 0;
+    for (const directory of [copy, original, copy]) {
+      const token = await serve({ LATCHKEY_STORAGE: 'embedded', LATCHKEY_DATA_DIR: directory });
+      expect(token).toBeGreaterThan(last);
+      last = token;
+    }
+  });
+
+  it('repeats no token on a snapshot from the middle of its last run', async () => {
+    const [data, snapshot] = [scratchDirectory(), scratchDirectory()];
+    const variables = { LATCHKEY_STORAGE: 'embedded', LATCHKEY_DATA_DIR: data };
+    const last = await serve(variables, () => cpSync(data, snapshot, { recursive: true }));
+    // A snapshot keeps the change time of the mark, so that file is left alone.
+    const isData = (name: string): boolean => !name.startsWith('origin-');
+    for (const name of readdirSync(data).filter(isData)) rmSync(join(data, name));
+    for (const name of readdirSync(snapshot).filter(isData)) cpSync(join(snapshot, name), join(data, name));
+    const token = await serve(variables);
+    expect(token).toBeGreaterThan(last);
+    expect((await serve(variables)) - token).toBeLessThan(SMALL_STEP);
+  });
 
   it('jumps once on another machine, where its disk may be a snapshot', async () => {
     const variables = { LATCHKEY_STORAGE: 'embedded', LATCHKEY_DATA_DIR: scratchDirectory() };

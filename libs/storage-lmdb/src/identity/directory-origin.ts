@@ -7,9 +7,12 @@ import type { RecordFile } from '../file/record-file.js';
 import { jsonRecord } from '../file/records.js';
 import type { StoreDirectory } from '../store-directory.js';
 import { bootId } from './boot-id.js';
+import { lacksLastRun, noteRun } from './last-run.js';
 
 const ORIGIN_KEY = Buffer.from('@origin');
 const MARK_PREFIX = 'origin-';
+const CHANGED = 'its files were copied, restored or given another owner, or its machine has restarted or changed';
+const OLDER = 'it was put back on a snapshot, or a copy of it has run on this machine';
 /** As for a database on a copy of its files: the tokens jump, and all else stays. */
 const VERDICT = judgeStore({ isLossKnown: false, change: 'run', witnesses: 'none' });
 
@@ -23,12 +26,15 @@ type Mark = { readonly name: string; readonly changedAtNs: string; readonly boot
 export const directoryOrigin = (directory: StoreDirectory): StoreOrigin => ({
   async settle({ isReload, lastWriteAtMs, renew }: OriginCheck): Promise<void> {
     if (isReload) return;
-    const { log } = directory.owned();
-    if (isCopy(log, lastWriteAtMs)) {
-      const reason = 'its files were copied, restored or given another owner, or its machine has restarted or changed';
+    const files = directory.owned();
+    const { log } = files;
+    const reason = isCopy(log, lastWriteAtMs) ? CHANGED : lacksLastRun(files) ? OLDER : null;
+    if (reason !== null) {
       await renew({ reason, verdict: VERDICT, mayBeRestart: true, databaseNowMs: Date.now(), declaredRevision: null });
     }
     await renewMark(log);
+    noteRun(directory);
+    directory.beforeClose = () => noteRun(directory);
   },
 });
 
