@@ -1,5 +1,7 @@
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { callNode } from '../../../apps/server/src/test-support/http-call.js';
+import { run } from '../../support/cli.js';
 import { callCli } from '../../support/in-process-cli.js';
 import { scratchDirectory } from '../../support/scratch.js';
 import { ServerCluster } from '../../support/server-cluster.js';
@@ -10,7 +12,8 @@ const JOINERS = ['n2', 'n3'];
 describe('a node that created its cluster alone, and whose settings name no other', () => {
   let cluster: ServerCluster;
   const latchkey = (id: string, ...words: string[]) => callCli([cluster.url(id)], words);
-  const startWiped = (): void => cluster.startNode('n1', { settings: { LATCHKEY_DATA_DIR: scratchDirectory() } });
+  const startOn = (directory: string): void => cluster.startNode('n1', { settings: { LATCHKEY_DATA_DIR: directory } });
+  const startWiped = (): void => startOn(scratchDirectory());
   const ready = (id: string): Promise<true> =>
     waitFor(`${id} to be ready`, async () => (await fetch(`${cluster.url(id)}/readyz`)).ok || null);
   const allVote = (): Promise<true> =>
@@ -55,12 +58,36 @@ describe('a node that created its cluster alone, and whose settings name no othe
     await cluster.settled();
     for (const id of JOINERS) cluster.pauseNode(id);
     await cluster.kill('n1');
-    startWiped();
+    const second = scratchDirectory();
+    startOn(second);
     await ready('n1');
     await latchkey('n1', 'kv', 'put', 'held', 'twice');
     for (const id of JOINERS) cluster.resumeNode(id);
     expect(await cluster.ended('n1')).toBe(4);
     expect(cluster.output('n1')).toMatch(/second cluster.*start this node on an empty store/);
+
+    // Also while no member can tell it again.
+    for (const id of JOINERS) cluster.pauseNode(id);
+    cluster.forgetOutput();
+    startOn(second);
+    const outcome = await waitFor('n1 to end or serve', async () => {
+      if (!cluster.runningIds.includes('n1')) return cluster.ended('n1');
+      return (await fetch(`${cluster.url('n1')}/readyz`)).ok ? 'serves' : null;
+    });
+    expect(outcome).toBe(4);
+    expect(cluster.output('n1')).toMatch(/second cluster.*--from-store/);
+    for (const id of JOINERS) cluster.resumeNode(id);
+
+    const [file, restored] = [join(scratchDirectory(), 'backup'), scratchDirectory()];
+    expect(await run(['backup', file, '--from-store', '--data-dir', second])).toMatchObject({ code: 0 });
+    const target = ['--storage', 'embedded', '--data-dir', restored, '--cluster-id', 'kept', '--node-id', 'n1'];
+    const peers = ['--peers', `n1=${cluster.peerUrl('n1')}`];
+    expect(await run(['restore', file, ...target, ...peers])).toMatchObject({ code: 0 });
+    cluster.startNode('n1', { settings: { LATCHKEY_DATA_DIR: restored, LATCHKEY_CLUSTER_ID: 'kept' } });
+    await ready('n1');
+    expect((await latchkey('n1', 'kv', 'get', 'held')).stdout).toContain('twice');
+    await cluster.kill('n1');
+
     startWiped();
     await ready('n1');
     expect((await latchkey('n1', 'kv', 'get', 'held')).stdout).toContain('by a client');

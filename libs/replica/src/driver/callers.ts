@@ -2,7 +2,7 @@
 // an empty store it would create a second cluster. The members still dial it, so it accepts them as peers and asks them
 // about its store (docs/internals/decisions/0012-identity-and-rejoin.md).
 import type { NodeId } from '@latchkey/raft';
-import { LogStoreError } from '../ports/log-store.js';
+import { SecondClusterError } from '../identity/second-cluster.js';
 import type { PeerMessage } from '../ports/peer-transport.js';
 import { votersOf } from '../quorum-of.js';
 import type { DriverHandle } from './driver-handle.js';
@@ -15,7 +15,7 @@ export function admitCaller<Outcome>(driver: DriverHandle<Outcome>, caller: Node
 
 /**
  * Whether the message must be dropped. Once this node has a cluster, a caller may belong to another one, whose log must
- * not mix with this one. If the caller knows this node by another store, the node stops. It erases nothing, because
+ * not mix with this one. If the caller knows this node by another store, the node stops for good. It erases nothing, because
  * clients may have written to both clusters.
  */
 export function screensOut<Outcome>(driver: DriverHandle<Outcome>, from: NodeId, message: PeerMessage): boolean {
@@ -31,9 +31,5 @@ export function screensOut<Outcome>(driver: DriverHandle<Outcome>, from: NodeId,
   return true;
 }
 
-const secondCluster = (caller: NodeId, voters: readonly NodeId[]): LogStoreError =>
-  new LogStoreError(
-    'foreign',
-    `this store holds a second cluster: ${caller} knows this node by another store, in a cluster of ${voters.join(', ')}. ` +
-      'To rejoin that cluster, start this node on an empty store. If that cluster is obsolete, stop its nodes',
-  );
+const secondCluster = (caller: NodeId, voters: readonly NodeId[]): SecondClusterError =>
+  new SecondClusterError(`${caller} knows this node by another store, in a cluster of ${voters.join(', ')}`);

@@ -1,6 +1,7 @@
 import { hasQuorum } from '@latchkey/raft';
 import { HistoryLostError } from '../identity/history-lost-error.js';
 import type { NodeIdentity } from '../identity/node-identity.js';
+import { SecondClusterError } from '../identity/second-cluster.js';
 import { EMPTY_BATCH } from '../persistence/claim-checks.js';
 import { isCorrupt, isRecoverable, isRollback, pauseBeforeReload } from '../persistence/store-reload.js';
 import { hasEnded } from '../phases.js';
@@ -17,6 +18,8 @@ import type { DriverHandle } from './driver-handle.js';
 const WITNESS_DELAY_MS = 1_000;
 const NOT_RECORDED = 'failed to record the loss of history; retrying. Empty the store before restarting this node';
 const NEVER_RECORDED = 'failed to record the loss of history. Empty the store before restarting this node';
+
+type Loss = HistoryLostError | SecondClusterError;
 
 /**
  * Decides how a node stops when its data may be invalid. Not in the paper, which assumes that stable storage never
@@ -75,6 +78,10 @@ export class HistoryLoss<Outcome> {
     const { identity } = this.driver;
     if (identity === null) return false;
     if (this.stage === 'recording') return true;
+    if (cause instanceof SecondClusterError && identity.mayLose) {
+      this.startRecording(identity, cause);
+      return true;
+    }
     if (isRollback(cause)) {
       // Unlike in `lose`, the store is marked even if the quorum needs this node: continuing from older data would
       // reissue fencing tokens.
@@ -161,7 +168,7 @@ export class HistoryLoss<Outcome> {
     return true;
   }
 
-  private startRecording(identity: NodeIdentity, loss: HistoryLostError): void {
+  private startRecording(identity: NodeIdentity, loss: Loss): void {
     const { reason, message } = loss;
     this.stage = 'recording';
     this.lossReason = reason;
@@ -171,7 +178,7 @@ export class HistoryLoss<Outcome> {
   }
 
   /** Marks the store as lost, retrying with backoff, and then stops the node. */
-  private markLostAndHalt(identity: NodeIdentity, loss: HistoryLostError, failureCount: number): void {
+  private markLostAndHalt(identity: NodeIdentity, loss: Loss, failureCount: number): void {
     const { driver, options } = this;
     const failed = (error: unknown): void => {
       if (hasEnded(driver.phase)) return;

@@ -85,7 +85,7 @@ function initialMembershipOf(
   );
 }
 
-function isOnlyVoter(membership: Membership, nodeId: NodeId): boolean {
+export function isOnlyVoter(membership: Membership, nodeId: NodeId): boolean {
   const voters = votersOf(membership);
   return voters.length === 1 && voters[0] === nodeId;
 }
