@@ -161,7 +161,7 @@ export default {
     mayImportOnly(
       'storage-lmdb',
       lib('storage-lmdb'),
-      ['libs/storage-lmdb/', TEXT, 'libs/replica/', 'libs/scheduler/', 'libs/raft/', ...npm('lmdb')],
+      ['libs/storage-lmdb/', TEXT, 'libs/files/', 'libs/replica/', 'libs/scheduler/', 'libs/raft/', ...npm('lmdb')],
       'Adapters know ports, not each other.',
     ),
     mayImportOnly(

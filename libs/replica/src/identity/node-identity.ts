@@ -15,7 +15,6 @@ import type { PeerMessage } from '../ports/peer-transport.js';
 import { hasVote } from '../quorum-of.js';
 import { isCorrupt, isRecoverable, isRollback } from '../persistence/store-reload.js';
 import type { NodeIdentityOptions } from './identity-options.js';
-import { refuseSecondCluster } from './second-cluster.js';
 import { holdsLess, positionOf, standingOf, type StandingKind, type StoreStanding } from './store-standing.js';
 import { isConfirmation, storeTagOf } from './store-tag.js';
 import { StoreWatch, type ReceivedRaft } from './store-watch.js';
@@ -194,7 +193,6 @@ export class NodeIdentity {
     this.storeTag = storeTagOf(identity.storeId);
     if (durable === null) return this.startRejoining('corrupt');
     this.standing = standingOf(identity, durable, this.options);
-    refuseSecondCluster(identity, this.standing, nodeId);
     if (identity.lost !== null) return this.startRejoining(identity.lost);
     if (holdsLess(identity, durable, this.options.witness?.read() ?? null)) return this.startRejoining('behind');
     this.watch = this.newWatch(identity, durable, this.standing);
