@@ -1,7 +1,5 @@
-import type { NodeId } from '@latchkey/raft';
-import type { LossReason, StoreIdentity } from '../ports/identity-store.js';
+import type { LossReason } from '../ports/identity-store.js';
 import { LogStoreError } from '../ports/log-store.js';
-import { isOnlyVoter, type StoreStanding } from './store-standing.js';
 
 /** A node has created a cluster beside the one that it belongs to. Its store is marked, so that it never serves again. */
 export class SecondClusterError extends LogStoreError {
@@ -15,10 +13,4 @@ export class SecondClusterError extends LogStoreError {
         'If that cluster is obsolete, save this one with "latchkey backup --from-store", and restore it with a new cluster id',
     );
   }
-}
-
-/** Other marked stores rejoin, which would erase what clients have written to this one. @throws SecondClusterError */
-export function refuseSecondCluster({ lost }: StoreIdentity, { membership }: StoreStanding, nodeId: NodeId): void {
-  if (lost === 'diverged' && isOnlyVoter(membership, nodeId))
-    throw new SecondClusterError('a member of a larger cluster has reported that it knows this node by another store');
 }

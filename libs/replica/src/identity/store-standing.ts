@@ -3,6 +3,7 @@ import type { StoreIdentity } from '../ports/identity-store.js';
 import { LogStoreError, type DurableState } from '../ports/log-store.js';
 import type { ConfirmedPosition } from '../ports/store-witness.js';
 import { hasVote, NO_MEMBERS, votersOf } from '../quorum-of.js';
+import { SecondClusterError } from './second-cluster.js';
 
 /**
  * The node's situation at startup, according to its store and settings.
@@ -42,7 +43,10 @@ export type StandingContext = {
   readonly reportsCallers?: boolean;
 };
 
-/** @throws LogStoreError `foreign` if the store has other initial members than the settings, and no later membership */
+/**
+ * @throws LogStoreError `foreign` if the store holds a second cluster, or has other initial members than the settings
+ * and no later membership
+ */
 export function standingOf(identity: StoreIdentity, durable: DurableState, context: StandingContext): StoreStanding {
   const { nodeId } = context;
   const memberships = membershipsOf(durable);
@@ -51,6 +55,9 @@ export function standingOf(identity: StoreIdentity, durable: DurableState, conte
   const membership = latest?.membership ?? initialMembership;
   const all = [initialMembership, ...memberships.map((known) => known.membership)];
   const isOnly = isOnlyVoter(membership, nodeId);
+  // Other marked stores rejoin, which would erase what clients have written to this one.
+  if (isOnly && identity.lost === 'diverged')
+    throw new SecondClusterError('a member of a larger cluster has reported that it knows this node by another store');
   const others = context.configuredPeers.filter((id) => id !== nodeId);
   const needsCallers = others.length === 0 && context.reportsCallers === true;
   const kind = kindOf(identity, membership, nodeId);
@@ -85,7 +92,7 @@ function initialMembershipOf(
   );
 }
 
-export function isOnlyVoter(membership: Membership, nodeId: NodeId): boolean {
+function isOnlyVoter(membership: Membership, nodeId: NodeId): boolean {
   const voters = votersOf(membership);
   return voters.length === 1 && voters[0] === nodeId;
 }
