@@ -28,7 +28,7 @@ export const FIXES_2_0_WRITES = [
     find: 'byPlace(each, entry) < 0',
     replace: 'false',
     tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=12 writes'],
-    undoes: { release: '2.0.0', fix: 'invalid together' },
+    undoes: { release: '2.0.0', fix: 'were invalid together' },
   },
   {
     id: 'promotion-ignores-later-write',
@@ -37,7 +37,7 @@ export const FIXES_2_0_WRITES = [
     find: 'isOutdated ? await',
     replace: 'false ? await',
     tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=a later write'],
-    undoes: { release: '2.0.0', fix: 'invalid together' },
+    undoes: { release: '2.0.0', fix: 'were invalid together' },
   },
   {
     id: 'sync-serves-mixed-map',

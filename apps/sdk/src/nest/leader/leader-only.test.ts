@@ -59,7 +59,10 @@ describe('@LeaderOnly', () => {
     const consumer = (await startReplica({ providers: [Failing] })).get(Failing);
     await elected(consumer, 2);
     expect(consumer.terms.map(({ signal }) => signal.aborted)).toEqual([true, false]);
-    expect(logged).toEqual(['Failing.consume failed: Error: broker down']);
+    expect(logged).toEqual([
+      expect.stringContaining('Failing.consume is an override'),
+      'Failing.consume failed: Error: broker down',
+    ]);
   });
 
   it.each<[string, MethodDecorator, boolean]>([
