@@ -6,7 +6,7 @@ import { needsOfRequest } from '../requests/handlers.js';
 import type { WireError } from '../wire/wire-error.js';
 import { AccessChanges } from './access-changes.js';
 import { AccessControl, type AccessParts } from './access-control.js';
-import { ANONYMOUS, principalOf, withoutRetry, type Principal } from './principal.js';
+import { ANONYMOUS, newToken, principalOf, withoutRetry, type Principal } from './principal.js';
 
 const [ADMIN, APP] = [principalOf({ token: 'admin' }), principalOf({ token: 'app' })];
 const GRANTS = [{ permission: 'read', resource: 'key', name: 'a' }] as const;
@@ -144,6 +144,11 @@ describe('a decision', () => {
 });
 
 describe('a caller', () => {
+  it('gets a token of 32 random bytes', () => {
+    const random = { bytes: (count: number) => Buffer.alloc(count, 0xff), uuid: () => '', integer: () => 0 };
+    expect(newToken(random)).toBe(`lk_${'_'.repeat(42)}8`);
+  });
+
   it('is described only by a valid credential, once authentication is on', async () => {
     const { access, apply, node, readBarrier } = setUp(ENABLE.slice(0, 2));
     expect([await access.describe(APP), access.identityOf(APP)]).toEqual([{ enabled: false }, null]);

@@ -46,6 +46,13 @@ it('installs each token once, as an administrator, and a restart does not undo a
   expect([log.proposed.length, restarted.logs]).toEqual([2, [expect.stringContaining('is ignored')]]);
 });
 
+it.each([true, false])(
+  'requires authentication without a bootstrap token only if it is told to: %s',
+  (requiresAuth) => {
+    expect(setUp({ requiresAuth }).tokens.requiresAuth).toBe(requiresAuth);
+  },
+);
+
 it('does not call a token new that another node has installed first', async () => {
   const { tokens, log, logs } = setUp({ bootstrapToken: 'first' });
   const { propose } = log;

@@ -205,6 +205,12 @@ it.each([
   expect(copy.queueKeyDetails(`${space}/a/${lease(1)}`)?.grantedAtMs).toEqual(isStored ? expect.any(Number) : null);
 });
 
+it('has a time of the grant to a waiter for a lock under an earlier cluster version too', () => {
+  const machine = Object.assign(new TestMachine(), { behaviour: SINCE.grantTimes });
+  machine.run(grant(1), grant(2), enter('a', 1), enter('a', 2), revoke(1));
+  expect(machine.state.queueKeyDetails(`locks/a/${lease(2)}`)).toMatchObject({ grantedAtMs: expect.any(Number) });
+});
+
 it('does not take a lock delay for a timed hold', () => {
   const state = after(lockEnter('a', 1, { delayMs: 500 }), expire(lease(1)));
   expect(state.queueKeyDetails(`locks/a/${lease(1)}.c`)).toMatchObject({

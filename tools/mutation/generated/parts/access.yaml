@@ -30,9 +30,6 @@ accepted:
       mutants:
         - stored.roles.includes(name) → true
   libs/state-machine/src/auth/auth-state.ts:
-    - equivalent: A text is neither a grant for administrators nor a credential, so it is skipped.
-      mutants:
-        - '[] → ["Stryker was here"]'
     - equivalent: Only narrows the type. A credential's roles exist, and the change of a role has its grants.
       mutants:
         - '[] → ["Stryker was here"] (2)'

@@ -63,3 +63,9 @@ accepted:
     - speed: '`arm` reads only the current run, which sets its own timer in any case.'
       mutants:
         - 'this.run === run → true (4)'
+    - speed: The former run's timer only makes the new run look early.
+      mutants:
+        - this.stop(); → ;
+    - speed: The timer would only resolve a promise that is settled.
+      mutants:
+        - timer.cancel(); → ;

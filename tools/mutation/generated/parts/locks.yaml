@@ -24,6 +24,9 @@ accepted:
     - equivalent: The names of one request differ.
       mutants:
         - 'left.id.name < right.id.name → left.id.name <= right.id.name'
+    - speed: Only frees the requests of one restore earlier.
+      mutants:
+        - this.#requests.clear(); → ;
   libs/state-machine/src/locks/frozen-queues.ts:
     - speed: Only saves the copy of a newer entry, which no lookup returns.
       mutants:
@@ -177,6 +180,13 @@ accepted:
       mutants:
         - 'request.lockCount > 1 → true'
         - 'request.lockCount > 1 → request.lockCount >= 1'
+    - speed: Without it, the index copies each chunk once more than it needs to.
+      mutants:
+        - this.nameIndexes.locks.thaw(); → ;
+        - this.nameIndexes.elections.thaw(); → ;
+    - equivalent: Only a caller that stores no times leaves the argument out.
+      mutants:
+        - false → true
   libs/state-machine/src/locks/timed-holds.ts:
     - speed: Only avoids a generator for an empty loop.
       mutants:
@@ -185,3 +195,7 @@ accepted:
       mutants:
         - 'context.pace.isDue() → true'
         - 'context.pace.isDue() → false'
+  libs/state-machine/src/locks/lock-rows.ts:
+    - equivalent: Both give `setUint32` the same 32 bits.
+      mutants:
+        - number >>> 0 → number >> 0

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../../test/support/virtual-clock.js';
 import { lease, revoke } from '../../../../state-machine/src/test-support/commands.js';
 import { joining, reading, starting } from '../../../../state-machine/src/test-support/fleet.js';
-import { CHANGE, StagedFleet } from '../../../../state-machine/src/test-support/staged-fleet.js';
+import { CHANGE, checking, StagedFleet } from '../../../../state-machine/src/test-support/staged-fleet.js';
 import { NO_LEADER } from '../../leases/lessor/test-support/local-log.js';
 import { RolloutDriver } from './rollout-driver.js';
 
@@ -17,6 +17,7 @@ function leading(phaseCount: number, start: Command = starting(CHANGE, [1])) {
   const [renewals, responses] = [new Map<LeaseId, number>(), new Map<LeaseId, number>()];
   const hasRespondedSince = vi.fn((leaseId: LeaseId, atMs: number) => (responses.get(leaseId) ?? -1) >= atMs);
   const objectionTo = vi.fn((): string | undefined => undefined);
+  const areExpected = vi.fn(() => false);
   const run = (...commands: Command[]): void => {
     fleet.run(...commands);
     driver.applied();
@@ -27,7 +28,7 @@ function leading(phaseCount: number, start: Command = starting(CHANGE, [1])) {
     reader: fleet.state,
     lessor: { isRenewedSince: (leaseId, atMs) => (renewals.get(leaseId) ?? -1) >= atMs },
     rollCall: { hasRespondedSince },
-    returning: { areExpected: () => false },
+    returning: { areExpected },
     objectionTo,
     propose,
   });
@@ -49,7 +50,8 @@ function leading(phaseCount: number, start: Command = starting(CHANGE, [1])) {
     await clock.settle();
     return fleet.status;
   };
-  return { clock, fleet, driver, run, propose, objectionTo, hasRespondedSince, renewals, responses, healthy, at };
+  const fakes = { propose, objectionTo, hasRespondedSince, areExpected };
+  return { clock, fleet, driver, run, ...fakes, renewals, responses, healthy, at };
 }
 
 describe('a check or a stage', () => {
@@ -69,6 +71,30 @@ describe('a check or a stage', () => {
     const { fleet, healthy, at } = leading(phase === 'check' ? 0 : 1);
     expect([await at(TIMEOUT_MS - 1, healthy), await at(TIMEOUT_MS)]).toEqual([phase, 'silent']);
     expect(fleet.rollout?.abort?.instance?.leaseId).toBe(lease(1));
+  });
+
+  it('starts its time again when the node leads anew', async () => {
+    const { fleet, driver, at } = leading(0);
+    await at(1_000);
+    driver.start(fleet.term);
+    expect([await at(TIMEOUT_MS + 999), await at(TIMEOUT_MS + 1_000)]).toEqual(['check', 'silent']);
+  });
+
+  it('stays open until the timeout for instances that are expected back, unless it is a stage', async () => {
+    const { fleet, run, areExpected, at } = leading(0);
+    areExpected.mockReturnValue(true);
+    run(fleet.reporting(1, 'accepted'), fleet.reporting(2, 'accepted'));
+    expect([await at(TIMEOUT_MS - 1), await at(TIMEOUT_MS)]).toEqual(['check', 'stage']);
+    run(fleet.reporting(1, 'applied'));
+    expect(await at(TIMEOUT_MS)).toBe('bake');
+  });
+
+  it('does not wait for instances that are expected back if it is only a plan', async () => {
+    const { fleet, run, areExpected, propose, at } = leading(0, checking({ isPlan: true }));
+    areExpected.mockReturnValue(true);
+    run(fleet.reporting(1, 'accepted'), fleet.reporting(2, 'accepted'));
+    await at(0);
+    expect(propose).toHaveBeenCalledOnce();
   });
 
   it('waits for the timeout for a canary to be replaced', async () => {

@@ -81,23 +81,28 @@ it('has no timer while it counts no lease', async () => {
   expect([lives(), clock.armedTimerCount]).toEqual([false, 0]);
 });
 
-it('leaves an unexpected error uncaught, so that a bug does not pass for a lost leadership', async () => {
-  const listeners = process.listeners('unhandledRejection');
-  const uncaught: unknown[] = [];
-  process.removeAllListeners('unhandledRejection').on('unhandledRejection', (error) => uncaught.push(error));
-  onTestFinished(() => {
-    process.removeAllListeners('unhandledRejection');
-    for (const listener of listeners) process.on('unhandledRejection', listener);
-  });
-  const { clock, quorum } = leading(500);
-  const bug = new TypeError('a bug');
-  quorum.whileAsked = () => {
-    throw bug;
-  };
-  await clock.advance(500);
-  await new Promise((resolve) => setImmediate(resolve));
-  expect(uncaught).toEqual([bug]);
-});
+it.each(['an expiry', 'a checkpoint'])(
+  'leaves a bug in %s uncaught, so that it does not pass for a lost leadership',
+  async (step) => {
+    const listeners = process.listeners('unhandledRejection');
+    const uncaught: unknown[] = [];
+    process.removeAllListeners('unhandledRejection').on('unhandledRejection', (error) => uncaught.push(error));
+    onTestFinished(() => {
+      process.removeAllListeners('unhandledRejection');
+      for (const listener of listeners) process.on('unhandledRejection', listener);
+    });
+    const { clock, log, quorum } = leading(step === 'an expiry' ? 500 : TTL_MS);
+    const bug = new TypeError('a bug');
+    const fail = (): never => {
+      throw bug;
+    };
+    if (step === 'an expiry') quorum.whileAsked = fail;
+    else log.propose = fail;
+    await clock.advance(500);
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(uncaught).toEqual([bug]);
+  },
+);
 
 describe('the time of an expiry', () => {
   it('is not put off by entries that come faster than the shortest timer', async () => {
