@@ -255,6 +255,16 @@ describe('a commit and roll-outs', () => {
   });
 });
 
+it('puts the comment of each namespace into the state hash', () => {
+  const hashes = ['one', 'other'].map((comment) => {
+    const machine = new Synced();
+    const command = machine.planned({ x: '1' });
+    machine.do({ ...command, namespaces: command.namespaces.map((each) => ({ ...each, comment })) });
+    return machine.state.stateHash;
+  });
+  expect(hashes[0]).not.toBe(hashes[1]);
+});
+
 it('shows none of a large commit at its pauses', () => {
   const machine = new Synced();
   const values = Object.fromEntries(Array.from({ length: 3_000 }, (_, at) => [`k${at}`, '1']));

@@ -14,6 +14,12 @@ accepted:
     - equivalent: Only narrows the type. Without a participant there is no role.
       mutants:
         - participant === undefined → false (2)
+    - equivalent: The added text names no reader, so it asks nothing.
+      mutants:
+        - '[] → ["Stryker was here"]'
+    - equivalent: Only narrows the type. A participant's roll-out runs.
+      mutants:
+        - running?.candidate → running.candidate
   libs/node-service/src/config/rollouts/rollout-driver.ts:
     - speed: It also notes when the other instances accepted. Only a newcomer can count as exited.
       mutants:

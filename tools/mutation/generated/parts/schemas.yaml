@@ -5,22 +5,6 @@ tests:
   - libs/node-service/src/config/commit/validating-proposer
   - libs/state-machine/src/config/schema-guard
 accepted:
-  libs/node-service/src/config/commit/validating-proposer.ts:
-    - equivalent: Only narrows the type. Each command has an item in every list.
-      mutants:
-        - command === undefined → false
-        - '[] → ["Stryker was here"] (2)'
-        - check?.verdict → check.verdict
-        - checks[index]?.verdict → checks[index].verdict
-        - check?.verdict → check.verdict (2)
-    - equivalent: Only narrows the type. Other origins have no lease, other outcomes have no code, and `outcomeAsSent` returns them as they are.
-      mutants:
-        - origin.type === 'session' → true
-        - outcome.type === 'transaction' → true
-        - outcome.type === 'refused' → true (2)
-    - equivalent: The findings for a write that stays out of the log are not read.
-      mutants:
-        - '[] → ["Stryker was here"] (3)'
   libs/state-machine/src/config/schema-guard.ts:
     - speed: A shortcut. Without schemas, none covers a key.
       mutants:
@@ -30,3 +14,30 @@ accepted:
       mutants:
         - command.command.type === 'checkStart' → true
         - schemas.get(candidate)?.schema → schemas.get(candidate).schema (2)
+  libs/node-service/src/config/commit/validating-proposer.ts:
+    - equivalent: Only narrows the type. Each command has an item in every list.
+      mutants:
+        - command === undefined → false
+        - '[] → ["Stryker was here"] (2)'
+        - command?.type → command.type
+        - check?.verdict → check.verdict
+        - checks[index]?.verdict → checks[index].verdict
+        - checks[at]?.verdict → checks[at].verdict
+        - command !== undefined → true
+        - check?.verdict → check.verdict (2)
+    - equivalent: Only narrows the type. Other origins have no lease, and other outcomes have no code or id.
+      mutants:
+        - origin.type === 'session' → true
+        - outcome.type === 'rolloutChanged' → true
+        - outcome.type === 'refused' → true (2)
+    - equivalent: Only narrows the type. A single command that gets here has a refusal.
+      mutants:
+        - first !== null → true
+    - equivalent: Each command that sweeps settings may also delete one, which the first condition finds.
+      mutants:
+        - commands.some(sweepsSettings) → commands.every(sweepsSettings)
+    - speed: A shortcut. Without a refusal, the lists are copied as they are.
+      mutants:
+        - refusals.every((each) => each === null) → false
+        - (each) => each === null → () => undefined
+        - each === null → false

@@ -12,6 +12,7 @@ accepted:
       mutants:
         - asks → false
         - '{ request, schemaRevision, files } → {}'
+        - LAST_PLANS.set(parts, last); → ;
     - speed: The state machine also checks the changed namespaces a second time, as layers.
       mutants:
         - layers.filter((each) => !due.some(({ compared }) => compared.request.n… → layers

@@ -60,6 +60,13 @@ describe('a write that the check refuses', () => {
     expect(log.proposed.flatMap(needsOfCommand)).toEqual(needsOfCommand(write));
   });
 
+  it('is replaced by an empty change if it cannot carry a verdict', async () => {
+    const write = put('plain', '1');
+    const { log, codesOf } = world({ refused: [write] });
+    expect(await codesOf([write], SESSION)).toEqual(['STRICT_REFUSED']);
+    expect(log.proposed).toMatchObject([{ verdict: 'invalid', command: { writes: [] } }]);
+  });
+
   it('is not proposed if it is alone and cannot be a repeat', async () => {
     const write = set('a');
     const { log, codesOf } = world({ refused: [write] });

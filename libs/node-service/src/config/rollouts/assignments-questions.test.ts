@@ -1,7 +1,7 @@
 import { atOnce } from '@latchkey/scheduler';
 import { describe, expect, it } from 'vitest';
 import { bytes, lease, put } from '../../../../state-machine/src/test-support/commands.js';
-import { APP, starting } from '../../../../state-machine/src/test-support/fleet.js';
+import { APP, reading, starting } from '../../../../state-machine/src/test-support/fleet.js';
 import { StagedFleet } from '../../../../state-machine/src/test-support/staged-fleet.js';
 import { assignmentsOf } from './assignments.js';
 
@@ -24,6 +24,7 @@ describe('the question about a write', () => {
 
   it('names the namespace of its reader even if it has no value for that', () => {
     const fleet = new StagedFleet().join(1);
+    fleet.do(reading(1, { path: '' }));
     expect(asked(fleet, 1, { 'other/limits/size': '7' })).toMatchObject([{ namespace: 'app', changes: [] }]);
   });
 
