@@ -7,5 +7,5 @@ it('hashes a new schema in the same way in every build, since nodes compare thei
   const command = { type: 'configSchema', prefix: 'config/app/', schema: '{}' } as const;
   machine.do({ ...command, step: 'announce', candidateRevision: 0 });
   machine.do({ ...command, step: 'activate', candidateRevision: machine.state.configSchemas.revision });
-  expect(machine.state.stateHash).toMatchInlineSnapshot();
+  expect(machine.state.stateHash).toMatchInlineSnapshot(`"11a9ba3865e15d72"`);
 });

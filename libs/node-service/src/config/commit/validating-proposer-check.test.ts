@@ -63,8 +63,8 @@ describe('a write that the check refuses', () => {
   it('is replaced by an empty change if it cannot carry a verdict', async () => {
     const write = put('plain', '1');
     const { log, codesOf } = world({ refused: [write] });
-    expect(await codesOf([write], SESSION)).toEqual(['STRICT_REFUSED']);
-    expect(log.proposed).toMatchObject([{ verdict: 'invalid', command: { writes: [] } }]);
+    expect(await codesOf([write, set('b')])).toEqual(['STRICT_REFUSED', 'ok']);
+    expect(log.proposed[0]).toMatchObject({ verdict: 'invalid', command: { writes: [] } });
   });
 
   it('is not proposed if it is alone and cannot be a repeat', async () => {
