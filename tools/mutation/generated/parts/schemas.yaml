@@ -33,11 +33,11 @@ accepted:
     - equivalent: Only narrows the type. A single command that gets here has a refusal.
       mutants:
         - first !== null → true
-    - equivalent: Each command that sweeps settings may also delete one, which the first condition finds.
-      mutants:
-        - commands.some(sweepsSettings) → commands.every(sweepsSettings)
     - speed: A shortcut. Without a refusal, the lists are copied as they are.
       mutants:
         - refusals.every((each) => each === null) → false
         - (each) => each === null → () => undefined
         - each === null → false
+    - equivalent: Only narrows the type. No session has the id null.
+      mutants:
+        - session !== null → true

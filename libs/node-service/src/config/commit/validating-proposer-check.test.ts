@@ -138,3 +138,10 @@ describe('the audit of force', () => {
     expect(auditForce.mock.calls).toEqual(written.map((each) => [command, SESSION, each]));
   });
 });
+
+it('passes on a proposal without commands unchecked', async () => {
+  const { propose, refusals, codesOf } = world();
+  propose.mockRejectedValue(NO_LEADER);
+  await expect(codesOf([])).rejects.toBe(NO_LEADER);
+  expect(refusals).not.toHaveBeenCalled();
+});
