@@ -222,7 +222,7 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     await expect(expectToWork(urlWith('?sslmode=verify-full'))).rejects.toThrow('verify-ca');
     vi.stubEnv('PGSSLROOTCERT', join(folder, 'none'));
     await expect(expectToWork(urlWith('?sslmode=verify-ca'))).rejects.toThrow('cannot read sslrootcert');
-    await expect(expectToWork(urlWith('?sslmode=prefer'))).rejects.toThrow('cannot read sslrootcert');
+    await expect(expectToWork(urlWith('?sslmode=prefer'))).rejects.toThrow('sslrootcert from PGSSLROOTCERT');
     await expect(expectToWork(urlWith('?sslmode=prefer&sslrootcert=system'))).rejects.toThrow('not trusted');
   });
 

@@ -95,7 +95,7 @@ function readTlsFiles(parameters: ConnectionParameters): Pick<ConnectionOptions,
   for (const [name, option] of Object.entries(TLS_FILES)) {
     const path = protectionOf(parameters, name);
     if (path === undefined || (name === 'sslrootcert' && path === 'system')) continue;
-    files[option] = readTlsFile(name, path);
+    files[option] = readTlsFile(name in parameters ? name : `${name} from PG${name.toUpperCase()}`, path);
   }
   return files;
 }

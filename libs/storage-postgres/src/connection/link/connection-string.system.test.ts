@@ -65,3 +65,7 @@ describe('a Postgres address', () => {
     );
   });
 });
+
+it('ignores a folder of revocation lists if TLS is disabled', () => {
+  expect(clientConfig(parseConnectionString('postgres://db?sslcrldir=lists&sslmode=disable')).ssl).toBe(false);
+});

@@ -58,8 +58,10 @@ export function refuseUnmetProtections(parameters: ConnectionParameters): void {
   if (misspelt !== undefined) throw invalidAddress(`has ${misspelt} with capitals; write it in lower case`);
   for (const [name, { variable, met, advice }] of Object.entries(PROTECTIONS)) {
     const value = protectionOf(parameters, name);
-    // As in libpq, only the owner of a Unix socket is checked.
-    const isMoot = name === 'requirepeer' && !(parameters['host'] ?? process.env['PGHOST'])?.startsWith('/');
+    // As in libpq, only the owner of a Unix socket is checked, and no revocation without TLS.
+    const isMoot =
+      (name === 'requirepeer' && !(parameters['host'] ?? process.env['PGHOST'])?.startsWith('/')) ||
+      (name === 'sslcrldir' && protectionOf(parameters, 'sslmode') === 'disable');
     if (value === undefined || met === null || met.includes(value) || isMoot) continue;
     const source = name in parameters ? `has a value of ${name}` : `is completed by a value of ${variable}`;
     throw invalidAddress(`${source} that a node cannot honour; ${advice}`);
