@@ -39,6 +39,7 @@ const TERMS: readonly (readonly [RegExp, string])[] = [
   [/, with its --revision and --all/g, ', with all of its settings'],
   [/add --prefix \(rollbackAll with prefix\)/g, 'roll back the namespace'],
   [/\. If only this part is meant, add --partial \(partial: true\)/g, ''],
+  [/read its past with "config history --reveal" .*?\(reveal: true\)/g, 'reveal its past in its history'],
   [/give its --revision/g, 'undo that change'],
   [/, and repeat this with --revision \d+/g, ', and repeat this'],
   [/add --revision (\d+)/g, 'undo revision $1'],

@@ -53,7 +53,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
       : [{ value: 2_000, beside: id.endsWith('plan') ? {} : { dryRun: true, check: true }, needs: planning }],
     // The scene's node has no standbys.
     process: [{ value: 'other', isRefusedAsInvalid: true }],
-    signsInAgain: plain(true),
+    'sealed signsInAgain': plain(true),
     source: plain('shop'),
     takeOver: [{ value: 'shop', beside: { source: 'platform' } }],
     'replace strict': [{ value: true, needs: alsoRead }],

@@ -23,10 +23,14 @@ export function concealed(parts: SecretParts, record: KeyRecord): KeyRecord {
 }
 
 /** For a reader of raw keys, which would take the ciphertext for the value that it had stored. @throws WireError */
-export function asStored(parts: SecretParts, record: KeyRecord, code: 'SECRET_UNAVAILABLE' | 'COMPACTED'): KeyRecord {
+export function asStored(
+  parts: SecretParts,
+  record: KeyRecord,
+  errorCode: 'SECRET_UNAVAILABLE' | 'COMPACTED',
+): KeyRecord {
   if (concealed(parts, record) === record) return record;
   throw wireError(
-    code,
+    errorCode,
     `${settingPath(record.key)} overlaps a secret now, or has become one; read its past with "config history --reveal" or "config diff --reveal" (reveal: true)`,
     { reason: 'notRevealed', key: textOfBytes(record.key) },
   );
