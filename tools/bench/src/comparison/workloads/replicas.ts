@@ -12,6 +12,8 @@ import { sendSteadily } from './steady-sender.js';
 const TURN_MS = 100_000;
 const PERIODS_PER_HALF = 15;
 const LOCK_PAIRS_PER_SECOND = 20;
+/** Lock traffic costs more than the changes, so a drift in the machine's speed must affect both halves alike. */
+const CYCLES_BESIDE_LOCKS = 5;
 /** The warm-up has as many deliveries with any number of replicas. */
 const WARM_UP_DELIVERIES = 20_000;
 
@@ -57,31 +59,41 @@ export const REPLICA_WORKLOADS: readonly Workload[] = [
   replicas({ ...LARGE, hasLockTraffic: true }, 'setting', WORKLOAD_NAMES.busyReplicas),
 ];
 
+type Usage = { readonly cpuMs: number; readonly elapsedMs: number };
 type Figures = Readonly<Record<'lastReplicaMs' | 'changeCpuMs' | 'cpuPercent', number>>;
 
-/** A turn is idle for its first half, and changes the value in the other. */
+/** A turn is idle for half of its time, and changes the value in the other half. */
 async function measureTurn(cluster: Cluster, fleet: ReplicaFleet, shape: Shape, durationMs: number): Promise<Figures> {
-  const halfMs = durationMs / 2;
-  const periodMs = halfMs / PERIODS_PER_HALF;
-  const changes = Math.ceil((halfMs - periodMs) / shape.changeIntervalMs);
-  const idle = await cpuDuring(cluster, () => sleep(halfMs));
+  const cycles = shape.hasLockTraffic === true ? CYCLES_BESIDE_LOCKS : 1;
+  const periodMs = durationMs / 2 / PERIODS_PER_HALF;
+  const phaseMs = durationMs / 2 / cycles;
+  const changesPerCycle = Math.ceil((phaseMs - periodMs) / shape.changeIntervalMs);
   const delaysMs: number[] = [];
-  const busy = await cpuDuring(cluster, async () => {
+  const sendChanges = async (): Promise<void> => {
     const startMs = performance.now();
-    while (delaysMs.length < changes) {
+    for (let sent = 1; sent <= changesPerCycle; sent += 1) {
       delaysMs.push(await fleet.change());
-      await sleep(Math.max(0, startMs + delaysMs.length * shape.changeIntervalMs - performance.now()));
+      await sleep(Math.max(0, startMs + sent * shape.changeIntervalMs - performance.now()));
     }
-    // Acceptances travel with the next renewal. They are a cost of the changes, not of the next idle half.
+    // Acceptances travel with the next renewal. They are a cost of the changes, not of the next idle phase.
     await sleep(periodMs);
-  });
-  const idleShare = idle.cpuMs / idle.elapsedMs;
+  };
+  const idle: Usage[] = [];
+  const busy: Usage[] = [];
+  for (let cycle = 0; cycle < cycles; cycle += 1) {
+    idle.push(await cpuDuring(cluster, () => sleep(phaseMs)));
+    busy.push(await cpuDuring(cluster, sendChanges));
+  }
+  const idleShare = total(idle, 'cpuMs') / total(idle, 'elapsedMs');
   return {
     lastReplicaMs: summarize(delaysMs).p50,
-    changeCpuMs: Math.max(0, busy.cpuMs - idleShare * busy.elapsedMs) / changes,
+    changeCpuMs: Math.max(0, total(busy, 'cpuMs') - idleShare * total(busy, 'elapsedMs')) / delaysMs.length,
     cpuPercent: idleShare * 100,
   };
 }
+
+const total = (phases: readonly Usage[], field: keyof Usage): number =>
+  phases.reduce((sum, phase) => sum + phase[field], 0);
 
 async function besideLocks<Result>(client: Client, work: () => Promise<Result>): Promise<Result> {
   const names = Array.from({ length: LOCK_PAIRS_PER_SECOND }, (_, at) => `beside/${at}`);
@@ -97,10 +109,7 @@ async function besideLocks<Result>(client: Client, work: () => Promise<Result>):
   return result;
 }
 
-async function cpuDuring(
-  cluster: Cluster,
-  work: () => Promise<void>,
-): Promise<{ readonly cpuMs: number; readonly elapsedMs: number }> {
+async function cpuDuring(cluster: Cluster, work: () => Promise<void>): Promise<Usage> {
   const meter = await CpuMeter.start(cluster);
   const startMs = performance.now();
   await work();
