@@ -16,6 +16,9 @@ const LOCK_PAIRS_PER_SECOND = 20;
 const CYCLES_BESIDE_LOCKS = 5;
 /** The warm-up has as many deliveries with any number of replicas. */
 const WARM_UP_DELIVERIES = 20_000;
+const WARM_UP_MS = TURN_MS / 2;
+/** So few lock pairs a second take minutes until their code is compiled. */
+const WARM_UP_BESIDE_LOCKS_MS = TURN_MS * 1.5;
 
 type Shape = {
   readonly count: number;
@@ -48,7 +51,7 @@ const replicas = (
       return samplesOf(title, await (shape.hasLockTraffic === true ? besideLocks(client, measure) : measure()));
     };
     // The first idle seconds still collect and compile what the fleet's start has left.
-    await turn((TURN_MS / 2) * settings.timeScale);
+    await turn((shape.hasLockTraffic === true ? WARM_UP_BESIDE_LOCKS_MS : WARM_UP_MS) * settings.timeScale);
     return { turn, close: () => fleet.close() };
   },
 });
