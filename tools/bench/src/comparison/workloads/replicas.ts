@@ -8,27 +8,27 @@ import type { Trial, Workload } from '../workload.js';
 import { ReplicaFleet } from './replica-fleet.js';
 import { sendSteadily } from './steady-sender.js';
 
-/** Each half has 15 periods of renewals, so that one full garbage collection is a small part of its CPU. */
-const TURN_MS = 100_000;
-const PERIODS_PER_HALF = 15;
+/** The SDK renews its session this often, by default. Each phase of a turn lasts for whole periods. */
+const PERIOD_MS = 10_000 / 3;
 const LOCK_PAIRS_PER_SECOND = 20;
-/** Lock traffic costs more than the changes, so a drift in the machine's speed must affect both halves alike. */
-const CYCLES_BESIDE_LOCKS = 5;
 /** The warm-up has as many deliveries with any number of replicas. */
 const WARM_UP_DELIVERIES = 20_000;
-const WARM_UP_MS = TURN_MS / 2;
-/** So few lock pairs a second take minutes until their code is compiled. */
-const WARM_UP_BESIDE_LOCKS_MS = TURN_MS * 1.5;
 
 type Shape = {
   readonly count: number;
   /** Short enough that the changes cost more CPU than the rest. */
   readonly changeIntervalMs: number;
+  /** Long enough that one full garbage collection is a small part of the changes' CPU. */
+  readonly turnMs: number;
+  /** How often a turn alternates between idle and busy, so that a drift in the machine's speed affects both alike. */
+  readonly cycles: number;
   readonly hasLockTraffic?: boolean;
 };
 
-const LARGE: Shape = { count: 1_000, changeIntervalMs: 300 };
-const SMALL: Shape = { count: 100, changeIntervalMs: 75 };
+const LARGE: Shape = { count: 1_000, changeIntervalMs: 300, turnMs: 100_000, cycles: 1 };
+const SMALL: Shape = { ...LARGE, count: 100, changeIntervalMs: 75 };
+/** The lock traffic costs more than the changes, so these need many more samples. */
+const BUSY: Shape = { ...LARGE, changeIntervalMs: 200, turnMs: 240_000, cycles: 6, hasLockTraffic: true };
 
 const replicas = (
   shape: Shape,
@@ -41,7 +41,7 @@ const replicas = (
   needs: shape.hasLockTraffic === true ? ['watch', 'lock'] : ['watch'],
   systems: following === 'setting' ? ['latchkey', 'etcd', 'zookeeper'] : ['latchkey'],
   isOptional: true,
-  turnMs: TURN_MS,
+  turnMs: shape.turnMs,
   maxRounds: 3,
   start: async ({ cluster, client, settings }) => {
     const fleet = await ReplicaFleet.open(cluster, client, shape.count, following);
@@ -51,7 +51,7 @@ const replicas = (
       return samplesOf(title, await (shape.hasLockTraffic === true ? besideLocks(client, measure) : measure()));
     };
     // The first idle seconds still collect and compile what the fleet's start has left.
-    await turn((shape.hasLockTraffic === true ? WARM_UP_BESIDE_LOCKS_MS : WARM_UP_MS) * settings.timeScale);
+    await turn((shape.turnMs / 2) * settings.timeScale);
     return { turn, close: () => fleet.close() };
   },
 });
@@ -59,7 +59,7 @@ const replicas = (
 /** The large fleet comes first, because the start of a new cluster would hide the cost of the small one. */
 export const REPLICA_WORKLOADS: readonly Workload[] = [
   ...[LARGE, SMALL].flatMap((shape) => [replicas(shape, 'setting'), replicas(shape, 'key')]),
-  replicas({ ...LARGE, hasLockTraffic: true }, 'setting', WORKLOAD_NAMES.busyReplicas),
+  replicas(BUSY, 'setting', WORKLOAD_NAMES.busyReplicas),
 ];
 
 type Usage = { readonly cpuMs: number; readonly elapsedMs: number };
@@ -67,8 +67,8 @@ type Figures = Readonly<Record<'lastReplicaMs' | 'changeCpuMs' | 'cpuPercent', n
 
 /** A turn is idle for half of its time, and changes the value in the other half. */
 async function measureTurn(cluster: Cluster, fleet: ReplicaFleet, shape: Shape, durationMs: number): Promise<Figures> {
-  const cycles = shape.hasLockTraffic === true ? CYCLES_BESIDE_LOCKS : 1;
-  const periodMs = durationMs / 2 / PERIODS_PER_HALF;
+  const { cycles } = shape;
+  const periodMs = (PERIOD_MS * durationMs) / shape.turnMs;
   const phaseMs = durationMs / 2 / cycles;
   const changesPerCycle = Math.ceil((phaseMs - periodMs) / shape.changeIntervalMs);
   const delaysMs: number[] = [];
