@@ -90,6 +90,7 @@ export { isNestedTooDeep, MAX_JSON_DEPTH } from './validation/json-depth.js';
 export { InvalidRequest } from './validation/invalid-request.js';
 export type { ParsedFrame } from './validation/parse-frame.js';
 export { parseFrame } from './validation/parse-frame.js';
+export { isOrderedWrite, type SentRequest } from './write-order.js';
 export { parseRequest } from './validation/parse-request.js';
 export type { RequestLimits } from './validation/request-limits.js';
 export { findInexactNumber, isExactNumber } from './validation/exact-number.js';

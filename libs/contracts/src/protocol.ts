@@ -1,6 +1,7 @@
 import type { ErrorBody } from './errors.js';
-import type { ClientRequest, ClientResult } from './operations/table.js';
+import type { ClientResult } from './operations/table.js';
 import type { WatchMessage } from './watch.js';
+import type { SentRequest } from './write-order.js';
 
 /**
  * The client wire over Socket.IO (websocket only, path `/latchkey/client`): four events, each with one binary argument, a MessagePack document.
@@ -33,7 +34,7 @@ export type ClientHandshake = { readonly protocolVersion: ProtocolVersion; reado
 export type RequestFrame = readonly [
   acknowledgedThrough: number,
   session: string | null,
-  requests: readonly (readonly [id: number, request: ClientRequest])[],
+  requests: readonly (readonly [id: number, request: SentRequest])[],
 ];
 
 /**

@@ -183,6 +183,8 @@ type RetryIdentity =
       readonly leaseId: LeaseId;
       readonly acknowledgedThrough: number;
       readonly sequences: readonly number[];
+      /** Command i runs only if the sequence `follows[i]` has had its outcome; 0 for none. Needs cluster version 10. */
+      readonly follows?: readonly number[] | undefined;
     }
   /** A key chosen by an HTTP client; the batch has exactly one command. */
   | { readonly type: 'idempotencyKey'; readonly idempotencyKey: string };

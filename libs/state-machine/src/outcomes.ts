@@ -24,6 +24,8 @@ export type RefusalCode =
    * Returned to a retry: an earlier attempt was executed, but its outcome was evicted from the cache to save memory.
    */
   | 'ANSWER_FORGOTTEN'
+  /** The command that this one follows has had no outcome yet. */
+  | 'OUT_OF_TURN'
   /** The idempotency key was used before, for another command. */
   | 'IDEMPOTENCY_KEY_REUSED'
   /** A lease's TTL outside MIN_LEASE_TTL_MS..MAX_LEASE_TTL_MS. */

@@ -57,4 +57,13 @@ export const FIXES_2_0_WRITES = [
     tests: ['test/e2e/live/second-undo.test.ts', '--testNamePattern=also edits'],
     undoes: { release: '2.0.0', fix: 'even beside other edits' },
   },
+  {
+    id: 'retry-replaces-later-write',
+    breaks: 'in a failover, the retry of a write replaces a later one',
+    file: 'libs/state-machine/src/apply/exactly-once.ts',
+    find: 'follows !== 0 &&',
+    replace: 'false &&',
+    tests: ['libs/state-machine/src/apply/exactly-once-cache.test.ts', '--testNamePattern=the one that it follows'],
+    undoes: { release: '2.0.0', fix: 'take effect in the order of its calls' },
+  },
 ];

@@ -1,4 +1,4 @@
-import { MAX_REQUESTS_PER_FRAME, type ClientRequest, type RequestFrame } from '@latchkey/contracts';
+import { MAX_REQUESTS_PER_FRAME, type RequestFrame, type SentRequest } from '@latchkey/contracts';
 import type { PendingRequest } from './pending-request.js';
 
 /**
@@ -12,12 +12,16 @@ const sessionOf = ({ kind, session }: PendingRequest): string | null | undefined
   kind === 'read' || kind === 'connection' ? undefined : session;
 
 /** Groups requests into frames: one session per frame, bounded in number and size, in the order given. */
-export function buildFrames(acknowledgedThrough: number, requests: readonly PendingRequest[]): RequestFrame[] {
+export function buildFrames(
+  acknowledgedThrough: number,
+  requests: readonly PendingRequest[],
+  toSend: (pending: PendingRequest) => SentRequest,
+): RequestFrame[] {
   // A fast path for the usual case. Each list below would grow to 17 slots.
   const only = requests.length === 1 ? requests[0] : undefined;
-  if (only !== undefined) return [[acknowledgedThrough, sessionOf(only) ?? null, [[only.id, only.request]]]];
+  if (only !== undefined) return [[acknowledgedThrough, sessionOf(only) ?? null, [[only.id, toSend(only)]]]];
   const frames: RequestFrame[] = [];
-  let entries: [number, ClientRequest][] = [];
+  let entries: [number, SentRequest][] = [];
   /** The frame's session. Undefined while none of its requests needs one. */
   let session: string | null | undefined;
   let bytes = 0;
@@ -33,7 +37,7 @@ export function buildFrames(acknowledgedThrough: number, requests: readonly Pend
     }
     if (needed !== undefined) session = needed;
     bytes += pending.bytes;
-    entries.push([pending.id, pending.request]);
+    entries.push([pending.id, toSend(pending)]);
   }
   if (entries.length > 0) frames.push([acknowledgedThrough, session ?? null, entries]);
   return frames;

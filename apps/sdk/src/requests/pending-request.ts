@@ -43,6 +43,9 @@ export type PendingRequest = {
   /** The error with which a node refused the last attempt. */
   lastError: ErrorBody | null;
   internalErrors: number;
+  /** Its neighbours among the unanswered writes that keep their order. See `WriteOrder`. */
+  earlier: PendingRequest | null;
+  later: PendingRequest | null;
   readonly resolve: (result: ClientResult) => void;
   readonly reject: (error: unknown) => void;
 };
@@ -74,6 +77,8 @@ export function newPendingRequest(
     cancelled: false,
     lastError: null,
     internalErrors: 0,
+    earlier: null,
+    later: null,
     resolve,
     reject,
   };

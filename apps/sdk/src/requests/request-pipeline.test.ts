@@ -12,7 +12,7 @@ import {
 import { refusal } from '../test-support/fake-store.js';
 import { RETRY_BACKOFF } from './delayed-retries.js';
 import { MAX_ID_WINDOW, MAX_PENDING_REQUESTS } from './request-limits.js';
-import { UNAVAILABLE_FAILOVER_MS } from './request-pipeline.js';
+import { UNAVAILABLE_FAILOVER_MS } from './unavailable-streak.js';
 
 const MANY = 100;
 

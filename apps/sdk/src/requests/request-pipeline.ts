@@ -19,11 +19,11 @@ import type { PipelineParts } from './pipeline-parts.js';
 import { isFullFor, MAX_ID_WINDOW, tooManyPending } from './request-limits.js';
 import type { Call, CallOptions, ExactRequest, RequestPort } from './request-port.js';
 import { UnansweredRequests } from './unanswered-requests.js';
+import { UnavailableStreak } from './unavailable-streak.js';
 import { WriteHolds } from './write-holds.js';
+import { WriteOrder } from './write-order.js';
 
 const NO_OPTIONS: CallOptions = {};
-/** The client moves to another node if this one responds only with UNAVAILABLE for this long. */
-export const UNAVAILABLE_FAILOVER_MS = 300;
 
 /**
  * Handles all requests of one client: it assigns ids, groups requests into frames, matches responses, resends after a
@@ -44,6 +44,7 @@ export class RequestPipeline implements RequestPort {
   readonly #delayed: DelayedRetries;
   readonly #followUps = new FollowUps();
   readonly #holds = new WriteHolds(() => this.#scheduleFlush());
+  readonly #order = new WriteOrder();
   #lastId = 0;
   #acknowledgedThrough = 0;
   /**
@@ -54,7 +55,7 @@ export class RequestPipeline implements RequestPort {
   #session: string | null = null;
   #connected = false;
   #flushDeferred = false;
-  #unavailableSinceMs: number | null = null;
+  readonly #unavailable: UnavailableStreak;
   /** What new requests fail with. */
   #refusal: LatchkeyError | null = null;
   #closed = false;
@@ -63,6 +64,7 @@ export class RequestPipeline implements RequestPort {
 
   constructor(private readonly parts: PipelineParts) {
     this.requestTimeoutMs = parts.requestTimeoutMs;
+    this.#unavailable = new UnavailableStreak(parts);
     this.#delayed = new DelayedRetries(parts.clock, parts.random, () => this.#retryDelayed());
     this.#deadlines = new DeadlineSweep(parts.clock, (nowMs) => this.#expire(nowMs));
     const probe = (deadlineMs: number): Promise<unknown> => this.call(SERVICE_PROBE, { deadlineMs });
@@ -108,8 +110,9 @@ export class RequestPipeline implements RequestPort {
 
   connected(): void {
     this.#connected = true;
+    this.#order.connected();
     this.lastRefusal = undefined;
-    this.#unavailableSinceMs = null;
+    this.#unavailable.end();
     this.#retryDelayed();
   }
 
@@ -167,10 +170,11 @@ export class RequestPipeline implements RequestPort {
         if (needsLeader(pending)) {
           this.servedCount += 1;
           this.lastRefusal = undefined;
-          this.#unavailableSinceMs = null;
+          this.#unavailable.end();
         }
         this.#delayed.succeeded();
         this.#pending.delete(pending);
+        this.#order.remove(pending);
         pending.resolve(payload);
       } else if (pending.sent) {
         this.#refused(pending, payload);
@@ -223,6 +227,7 @@ export class RequestPipeline implements RequestPort {
     if (isOutsideWindow(pending.request)) this.#looksBeyondWindow = true;
     this.#deadlines.add(pending.deadlineMs);
     this.#large.added(pending);
+    this.#order.add(pending);
   }
 
   #cancel(pending: PendingRequest): void {
@@ -238,7 +243,7 @@ export class RequestPipeline implements RequestPort {
   }
 
   #refused(pending: PendingRequest, body: ErrorBody): void {
-    const decision = decideOnRefusal(pending, body);
+    const decision = this.#order.isRefusedForOrder(body) ? 'retry' : decideOnRefusal(pending, body);
     pending.sent = false;
     pending.lastError = body;
     switch (decision) {
@@ -246,7 +251,9 @@ export class RequestPipeline implements RequestPort {
         this.lastRefusal = body.message;
         if (body.code === 'INTERNAL') pending.internalErrors += 1;
         if (body.retry === 'onlyIfIdempotent') pending.maybeDone = true;
-        if (body.code === 'UNAVAILABLE') this.#noteUnavailable(body);
+        if (body.code === 'UNAVAILABLE') this.#unavailable.note(body.message);
+        // It may be acknowledged and get a new id, so no write can name it.
+        if (isThrottled(pending)) this.#order.remove(pending);
         if (body.code !== 'TOO_MANY') this.#large.failed(pending);
         else if (pending.request === SERVICE_PROBE) this.#large.stopHolding();
         if (body.code === 'TOO_MANY') this.#settledThrough = Math.max(this.#settledThrough, pending.id - 1);
@@ -284,16 +291,8 @@ export class RequestPipeline implements RequestPort {
 
   #fail(pending: PendingRequest, error: unknown): void {
     this.#pending.delete(pending);
+    this.#order.remove(pending);
     pending.reject(error);
-  }
-
-  #noteUnavailable(body: ErrorBody): void {
-    const nowMs = this.parts.clock.nowMs();
-    this.#unavailableSinceMs ??= nowMs;
-    if (nowMs - this.#unavailableSinceMs < UNAVAILABLE_FAILOVER_MS) return;
-    this.#unavailableSinceMs = null;
-    // Deferred until this frame has been read to its end, because leaving the node resends every pending request.
-    this.parts.clock.defer(() => this.parts.nodeUseless(body.message));
   }
 
   #retryDelayed(): void {
@@ -334,11 +333,12 @@ export class RequestPipeline implements RequestPort {
     }
     this.#looksBeyondWindow &&= isHeld !== null;
     this.#outbox = next < outbox.length ? [...kept, ...outbox.slice(next)] : kept;
-    for (const frame of buildFrames(acknowledgedThrough, ready)) this.parts.send(frame);
+    for (const frame of buildFrames(acknowledgedThrough, ready, this.#order.toSend)) this.parts.send(frame);
   };
 
-  /** Marks as sent; false while it has to wait for a session. */
+  /** Marks as sent; false while it has to wait for a session or an earlier write. */
   #makeReady(pending: PendingRequest): boolean {
+    if (this.#order.mustWait(pending, this.#session)) return false;
     if (pending.kind === 'sessionWrite' && pending.session === null) {
       if (this.#session === null) return false;
       pending.session = this.#session;

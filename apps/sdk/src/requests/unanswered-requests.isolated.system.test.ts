@@ -21,6 +21,8 @@ const requestOf = (id: number): PendingRequest => ({
   cancelled: false,
   lastError: null,
   internalErrors: 0,
+  earlier: null,
+  later: null,
   resolve: () => undefined,
   reject: () => undefined,
 });

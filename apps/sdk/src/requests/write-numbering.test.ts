@@ -16,7 +16,8 @@ import {
 } from '../test-support/pipeline-world.js';
 import { buildFrames, MAX_FRAME_ESTIMATED_BYTES } from './frame-builder.js';
 import { MAX_ID_WINDOW, MAX_PENDING_REQUESTS } from './request-limits.js';
-import { RequestPipeline, UNAVAILABLE_FAILOVER_MS } from './request-pipeline.js';
+import { RequestPipeline } from './request-pipeline.js';
+import { UNAVAILABLE_FAILOVER_MS } from './unavailable-streak.js';
 import { UnansweredRequests } from './unanswered-requests.js';
 
 const LAST = { afterAllEarlier: true };
@@ -289,7 +290,7 @@ describe('a frame', () => {
   type Entry = readonly [kind: string, session: string | null, bytes?: number];
   const framesOf = (entries: readonly Entry[]): string[] => {
     const requests = entries.map(([kind, session, bytes = 0], index) => ({ id: index + 1, kind, session, bytes }));
-    return buildFrames(0, Object(requests)).map(
+    return buildFrames(0, Object(requests), ({ request }) => request).map(
       ([, session, each]) => `${session}: ${each.map(([id]) => id).join(' ')}`,
     );
   };

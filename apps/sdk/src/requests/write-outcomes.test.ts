@@ -215,9 +215,10 @@ describe('a session', () => {
     world.call(GET);
     expect([await world.sent(), outcomes.map(codeOf)]).toEqual([['0 null: 5'], ['pending', 'SESSION_LOST', 'pending']]);
     world.pipeline.setSession('s2');
-    expect(await world.sent()).toEqual(['0 s2: 4']);
     await world.reconnect();
-    expect(await world.sent()).toEqual(['0 s1: 1', '0 other: 3', '0 s2: 4 5']);
+    expect(await world.sent()).toEqual(['0 s1: 1', '0 other: 3 5']);
+    await world.respond(1);
+    expect(await world.sent()).toEqual(['2 s2: 4']);
   });
 
   it('that was gone before a write arrived is replaced for it, in the order of the calls', async () => {

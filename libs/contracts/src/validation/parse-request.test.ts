@@ -23,6 +23,7 @@ const acquire = { op: 'acquire', space: 'locks', name: 'x', lease: LEASE };
 describe('a request that is as it should be', () => {
   it.each([
     [put],
+    [{ ...put, follows: 1 }],
     [{ ...put, key: LONGEST_KEY, lease: LEASE, ifRevision: 0, previous: true }],
     [{ ...put, key: 'ключ/鍵/🔑' }],
     [{ ...put, key: '__proto__' }],
@@ -58,6 +59,9 @@ describe('a request that is wrong', () => {
     ['op', { op: 'constructor' }],
     ['op', { op: '__proto__' }],
     ['op', { op: 7 }],
+    ['follows', { ...put, follows: 0 }],
+    ['follows', { ...acquire, follows: 1 }],
+    ['key', { ...put, key: '', follows: 1 }],
     ['key', { op: 'put', value: VALUE }],
     ['key', { ...put, key: '' }],
     ['key', { ...put, key: 7 }],

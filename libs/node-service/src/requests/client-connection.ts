@@ -15,7 +15,8 @@ import {
 } from '@latchkey/contracts';
 import type { Scheduler, Steps } from '@latchkey/scheduler';
 import { leaseId, type StateReader } from '@latchkey/state-machine';
-import type { AnswerSink, IdentifiedRequest, RequestExecutor, RequestOrigin } from './request-executor.js';
+import type { AnswerSink, IdentifiedRequest, RequestExecutor } from './request-executor.js';
+import type { RequestOrigin } from './request-origin.js';
 import type { Acquisition } from '../locks/acquisition.js';
 import { MAX_WATCH_MESSAGE_BYTES, type SharedMessage } from '../watch/shared-message.js';
 import type { Watch, WatchSink } from '../watch/watch.js';

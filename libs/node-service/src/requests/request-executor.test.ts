@@ -74,6 +74,7 @@ function world() {
   // An acquisition that is never answered uses no other part.
   const parts = {
     access: OPEN_ACCESS,
+    reader: log.machine,
     proposer: {
       isGated: () => false,
       propose: (_commands: unknown, _origin: unknown, options: ProposeOptions) => {

@@ -29,17 +29,13 @@ import type { EarlyRenewals } from '../leases/early-renewals/early-renewals.js';
 import { LOADING } from '../leases/early-renewals/load-gate.js';
 import type { IdentityQuotas } from '../limits/identity-quotas.js';
 import { ReadRequests } from './read-requests.js';
+import { commandOrigin, needsOfOrigin, type RequestOrigin } from './request-origin.js';
 import type { ReadSink } from '../call/read-sink.js';
 import { Review } from '../config/planner/review.js';
 import { isQuestionId } from '../config/readers/questions.js';
 import { rejectingMasks } from '../config/secrets/masked-readers.js';
 import { endOfBatch } from '../cluster/log/batch-weight.js';
 import { bodyOf, keepAliveBody, leaseNotFound } from '../wire/failures.js';
-
-export type RequestOrigin =
-  | { readonly type: 'none' }
-  | { readonly type: 'session'; readonly leaseId: LeaseId; readonly acknowledgedThrough: number }
-  | { readonly type: 'idempotencyKey'; readonly idempotencyKey: string };
 
 /** Receives the response to each request of a frame, exactly once. */
 export interface AnswerSink extends ReadSink {
@@ -262,8 +258,8 @@ export class RequestExecutor {
     return origin.type !== 'session' || this.parts.reader.leaseCount >= MAX_LEASES;
   }
 
-  private sourceOf(writes: readonly Prepared[], { origin, principal }: Caller): CommandOrigin {
-    return this.parts.access.originOf(principal, commandOrigin(origin, writes));
+  private sourceOf(writes: readonly IdentifiedRequest[], { origin, principal }: Caller): CommandOrigin {
+    return this.parts.access.originOf(principal, commandOrigin(origin, writes, this.parts.reader.clusterVersion));
   }
 
   private propose(writes: readonly Prepared[], source: CommandOrigin): Promise<BatchResult> {
@@ -322,7 +318,7 @@ export class RequestExecutor {
       : access.admit(principal, request, needsOfRequest);
     if (decision !== null) throwIfDenied(await decision);
     return handlerOf<'run'>(request).run(this.parts, request, {
-      origin: access.originOf(principal, commandOrigin(origin, [{ id }])),
+      origin: this.sourceOf([{ id, request }], { origin, sink, principal }),
       guard: access.guard(principal, needs),
       sink,
     });
@@ -374,17 +370,9 @@ const isRefused = ({ outcomes: [outcome] }: BatchResult, code: RefusalCode): boo
 
 const mayRepeat = ({ outcomes }: BatchResult): boolean => outcomes[0]?.type === 'refused';
 
-const needsOfOrigin = (origin: RequestOrigin): Need[] => (origin.type === 'session' ? [leaseNeed(origin.leaseId)] : []);
-
 const mustQueue = ({ acquisition }: Prepared): boolean => acquisition?.mustQueue === true;
 
 const whileQueued = (writes: readonly Prepared[]): ProposeOptions => ({ canWait: () => writes.every(mustQueue) });
-
-function commandOrigin(origin: RequestOrigin, writes: readonly { readonly id: number }[]): CommandOrigin {
-  if (origin.type !== 'session') return origin;
-  const { type, leaseId: session, acknowledgedThrough } = origin;
-  return { type, leaseId: session, acknowledgedThrough, sequences: writes.map(({ id }) => id) };
-}
 
 function answerWith(
   answer: Promise<ClientResult>,

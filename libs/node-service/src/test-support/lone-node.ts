@@ -7,7 +7,8 @@ import { TestNode } from '../../../testing/src/test-node.js';
 import { ANONYMOUS, principalOf, type Principal } from '../auth/principal.js';
 import type { NodeService } from '../assembly/create-node-service.js';
 import type { NodeOptions } from '../options/node-options.js';
-import type { AnswerSink, RequestOrigin } from '../requests/request-executor.js';
+import type { AnswerSink } from '../requests/request-executor.js';
+import type { RequestOrigin } from '../requests/request-origin.js';
 import { WireError } from '../wire/wire-error.js';
 
 export const ADMIN_TOKEN = 'the-bootstrap-token-of-this-node';

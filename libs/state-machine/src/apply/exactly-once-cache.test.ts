@@ -76,6 +76,23 @@ it('checks the permission for each command of a session, and does not cache a de
   expect(outcomes).toMatchObject([{ code: 'PERMISSION_DENIED' }, { type: 'acquired' }]);
 });
 
+it('runs a command only once the one that it follows has an outcome, and does not cache the refusal', () => {
+  const machine = withSession();
+  const send = (sequences: number[], follows: number[], acknowledgedThrough = 0) =>
+    machine
+      .apply(
+        { type: 'session', leaseId: lease(1), acknowledgedThrough, sequences, follows },
+        sequences.map((sequence) => put('a', `${sequence}`, sequence === 2 ? { expected: 99 } : {})),
+      )
+      .outcomes.map((outcome) => (outcome.type === 'refused' ? outcome.code : 'ok'));
+
+  expect(send([2, 4, 5], [1, 2, 0])).toEqual(['OUT_OF_TURN', 'OUT_OF_TURN', 'ok']);
+  expect(send([1, 2, 4], [0, 1, 2])).toEqual(['ok', 'REVISION_MISMATCH', 'ok']);
+  // The client has given up on 6, which can no longer run.
+  expect([send([7], [6], 5), send([7], [6], 6)]).toEqual([['OUT_OF_TURN'], ['ok']]);
+  expect(send([7], [8], 6)).toEqual(['ok']);
+});
+
 it('caches the outcome of a command that takes several steps', () => {
   const machine = new TestMachine({ workPerStep: 0 });
   machine.onPause = () => undefined;

@@ -50,7 +50,7 @@ function executeAt(context: ApplyContext, { origin, commands }: CommandBatch, in
     case 'none':
       return refuseCommand(context, command) ?? executeCommand(context, command);
     case 'session':
-      return executeOnce(context, { leaseId: origin.leaseId, sequence: origin.sequences[index] ?? 0 }, command);
+      return executeOnce(context, requestAt(origin, index), command);
     case 'idempotencyKey':
       return refuseCommand(context, command) ?? executeWithKey(context, origin.idempotencyKey, command);
     default:
@@ -72,11 +72,17 @@ function admitSession(context: ApplyContext, origin: SessionOrigin, commandCount
   return null;
 }
 
-type SessionRequest = { readonly leaseId: LeaseId; readonly sequence: number };
+type SessionRequest = { readonly leaseId: LeaseId; readonly sequence: number; readonly follows: number };
+
+const requestAt = ({ leaseId, sequences, follows }: SessionOrigin, index: number): SessionRequest => ({
+  leaseId,
+  sequence: sequences[index] ?? 0,
+  follows: follows?.[index] ?? 0,
+});
 
 function executeOnce(context: ApplyContext, request: SessionRequest, command: Command): Work<Outcome> {
   const { leases, sessions } = context.state;
-  const { leaseId, sequence } = request;
+  const { leaseId, sequence, follows } = request;
   // Checked for every command, because the previous one may have ended the session.
   if (!leases.has(leaseId)) return refusal('SESSION_NOT_FOUND');
   const remembered = sessions.recall(leaseId, sequence);
@@ -84,8 +90,9 @@ function executeOnce(context: ApplyContext, request: SessionRequest, command: Co
   if (remembered !== null) return recalledFor(context, remembered);
   const denied = refuseCommand(context, command);
   if (denied !== null) return denied;
-  // This refusal is not cached: the client may retry the sequence number after acknowledging earlier outcomes.
+  // These refusals are not cached: the client retries the sequence number once their cause has gone.
   if (sessions.isFull(leaseId)) return refusal('TOO_MANY');
+  if (follows !== 0 && sessions.recall(leaseId, follows) === null) return refusal('OUT_OF_TURN');
   const work = executeCommand(context, command);
   if (work instanceof Unfinished) return work.map((outcome) => keepForSession(context, request, outcome));
   return keepForSession(context, request, work);

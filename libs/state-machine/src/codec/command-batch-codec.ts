@@ -1,3 +1,4 @@
+import { at } from '../at.js';
 import { CURRENT_BEHAVIOUR, type Behaviour } from '../migrations/behaviour-flags.js';
 import { ByteCounter, ByteWriter, type ByteSink } from './byte-sink.js';
 import { MalformedCommandBatch, type ByteSource } from './byte-source.js';
@@ -11,6 +12,8 @@ import { TEXT } from '../auth/auth-codec.js';
 const ORIGIN_TYPES = ['none', 'session', 'idempotencyKey'] as const satisfies readonly CommandOrigin['type'][];
 /** In place of an origin type: a credential follows, and then the origin type. */
 const CREDENTIAL_TAG = 64;
+/** In place of the type `session`: after the commands comes the sequence that each follows. */
+const ORDERED_SESSION_TAG = 66;
 const IDEMPOTENCY_KEY_LENGTH = { minLength: 1, maxLength: MAX_IDEMPOTENCY_KEY_LENGTH };
 
 /**
@@ -45,8 +48,8 @@ export function decodeBody(source: ByteSource, size: number): CommandBatch {
   const after = source.remaining - size;
   const tag = source.byte();
   const credential = tag === CREDENTIAL_TAG ? TEXT.decode(source) : null;
-  const originType = ORIGIN_TYPES[credential === null ? tag : source.byte()];
-  const batch = decodeBatch(source, originType);
+  const originTag = credential === null ? tag : source.byte();
+  const batch = decodeBatch(source, originTag);
   if (source.remaining !== after) throw new MalformedCommandBatch(`${source.remaining - after} bytes too many`);
   return credential === null ? batch : { origin: { ...batch.origin, credential }, commands: batch.commands };
 }
@@ -56,7 +59,8 @@ export function encodeBody(sink: ByteSink, { origin, commands }: CommandBatch): 
     sink.byte(CREDENTIAL_TAG);
     sink.text(origin.credential);
   }
-  sink.byte(ORIGIN_TYPES.indexOf(origin.type));
+  const follows = origin.type === 'session' ? origin.follows : undefined;
+  sink.byte(follows === undefined ? ORIGIN_TYPES.indexOf(origin.type) : ORDERED_SESSION_TAG);
   switch (origin.type) {
     case 'none':
       return encodeCommands(sink, commands, null);
@@ -64,7 +68,9 @@ export function encodeBody(sink: ByteSink, { origin, commands }: CommandBatch): 
       invariant(origin.sequences.length === commands.length, 'a session gives each command a sequence');
       sink.leaseId(origin.leaseId);
       sink.varint(origin.acknowledgedThrough);
-      return encodeCommands(sink, commands, origin.sequences);
+      encodeCommands(sink, commands, origin.sequences);
+      if (follows !== undefined) for (const index of commands.keys()) sink.varint(at(follows, index));
+      return;
     case 'idempotencyKey':
       sink.text(origin.idempotencyKey);
       return encodeCommands(sink, commands, null);
@@ -83,7 +89,9 @@ function encodeCommands(sink: ByteSink, commands: readonly Command[], sequences:
   }
 }
 
-function decodeBatch(source: ByteSource, originType: CommandOrigin['type'] | undefined): CommandBatch {
+function decodeBatch(source: ByteSource, originTag: number): CommandBatch {
+  const isOrdered = originTag === ORDERED_SESSION_TAG;
+  const originType = isOrdered ? 'session' : ORIGIN_TYPES[originTag];
   switch (originType) {
     case 'none':
       return { origin: { type: 'none' }, commands: decodeCommands(source, source.varint(), null) };
@@ -92,7 +100,8 @@ function decodeBatch(source: ByteSource, originType: CommandOrigin['type'] | und
       const acknowledgedThrough = source.varint();
       const sequences = listOf<number>(source, source.varint());
       const commands = decodeCommands(source, sequences.length, sequences);
-      return { origin: { type: originType, leaseId, acknowledgedThrough, sequences }, commands };
+      const origin = { type: originType, leaseId, acknowledgedThrough, sequences };
+      return { origin: isOrdered ? { ...origin, follows: sequences.map(() => source.varint()) } : origin, commands };
     }
     case 'idempotencyKey': {
       const idempotencyKey = source.text(IDEMPOTENCY_KEY_LENGTH);

@@ -104,10 +104,16 @@ const sessionBatches = fc
   .record({
     leaseId: leases,
     acknowledgedThrough: numbers,
-    numbered: fc.array(fc.tuple(numbers, commands), { maxLength: 5 }),
+    numbered: fc.array(fc.tuple(numbers, commands, numbers), { maxLength: 5 }),
+    isOrdered: fc.boolean(),
   })
-  .map(({ numbered, ...session }): CommandBatch => ({
-    origin: { type: 'session', ...session, sequences: numbered.map(([sequence]) => sequence) },
+  .map(({ numbered, isOrdered, ...session }): CommandBatch => ({
+    origin: {
+      type: 'session',
+      ...session,
+      sequences: numbered.map(([sequence]) => sequence),
+      ...(isOrdered && { follows: numbered.map(([, , follows]) => follows) }),
+    },
     commands: numbered.map(([, command]) => command),
   }));
 

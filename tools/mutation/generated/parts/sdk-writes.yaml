@@ -4,6 +4,8 @@ sources:
   - apps/sdk/src/requests/frame-builder.ts
   - apps/sdk/src/requests/pending-request.ts
   - apps/sdk/src/requests/request-pipeline.ts
+  - apps/sdk/src/requests/unavailable-streak.ts
+  - apps/sdk/src/requests/write-order.ts
 tests:
   - apps/sdk/src/requests/write-
 accepted:

@@ -124,6 +124,14 @@ describe('a write under a schema', () => {
     expect(log.machine.revision).toBe(4);
   });
 
+  it('keeps its place among the writes of its session when it is validated again', async () => {
+    const { limit, overtake, codesOf } = world();
+    overtake(() => limit(5));
+    const commands = [put('early', '1'), set('max', 5), put('late', '1')];
+    const origin = { ...session(2, 3, 4), follows: [1, 0, 3] };
+    expect(await codesOf(commands, origin)).toEqual(['plain OUT_OF_TURN', 'ok', 'plain OUT_OF_TURN']);
+  });
+
   it('is not refused by a schema that has been replaced meanwhile', async () => {
     const { limit, overtake, codesOf } = world();
     limit(5);

@@ -189,7 +189,10 @@ export class ValidatingProposer {
     const isStale = outcomes.map((outcome) => outcome.type === 'refused' && outcome.code === 'SCHEMA_CHANGED');
     if (attemptsLeft === 1 || !isStale.includes(true)) return { ...result, outcomes };
     const staleOf = <Item>(items: readonly Item[]): Item[] => items.filter((_, index) => isStale[index] === true);
-    const staleOrigin = origin.type === 'session' ? { ...origin, sequences: staleOf(origin.sequences) } : origin;
+    const staleOrigin =
+      origin.type === 'session'
+        ? { ...origin, sequences: staleOf(origin.sequences), follows: origin.follows && staleOf(origin.follows) }
+        : origin;
     const retried = await this.attempt(staleOf(commands), staleOrigin, attemptsLeft - 1).then(
       (again) => [...again.outcomes],
       // The other commands have been applied, and keep their outcomes.

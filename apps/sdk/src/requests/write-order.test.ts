@@ -1,0 +1,104 @@
+import type { ClientRequest } from '@latchkey/contracts';
+import { expect, it } from 'vitest';
+import { refusal } from '../test-support/fake-store.js';
+import { ACQUIRE, BACKOFF_MS, GET, PipelineWorld, PUT, RELEASE, THROTTLED } from '../test-support/pipeline-world.js';
+
+const UNKNOWN_FIELD = refusal('INVALID_ARGUMENT', { field: 'follows' });
+
+function calling(...requests: ClientRequest[]): PipelineWorld {
+  const world = new PipelineWorld();
+  for (const request of requests) world.call(request);
+  return world;
+}
+
+/** The requests that were sent since the last look, each as `<id>` or `<id> after <id>`. */
+async function sent(world: PipelineWorld, afterMs = 0): Promise<string[]> {
+  await world.clock.advance(afterMs);
+  return world.frames
+    .splice(0)
+    .flatMap(([, , requests]) => requests.map(([id, { follows }]) => `${id}${follows ? ` after ${follows}` : ''}`));
+}
+
+it('sends writes at once, each naming the write before it, and leaves reads and locks out', async () => {
+  const world = calling(PUT, GET, ACQUIRE, PUT, RELEASE, PUT);
+  expect(await sent(world)).toEqual(['1', '2', '3', '4 after 1', '5', '6 after 4']);
+});
+
+it.each([
+  [[1], ['2', '3 after 2', '4 after 3']],
+  [[2], ['1', '3 after 1', '4 after 3']],
+  [[3], ['1', '2 after 1', '4 after 2']],
+  [
+    [2, 1],
+    ['3', '4 after 3'],
+  ],
+  [
+    [2, 3],
+    ['1', '4 after 1'],
+  ],
+  [[3, 2, 1], ['4']],
+])('names no write that has its response: %j', async (answered, expected) => {
+  for (const error of [undefined, 'INVALID_ARGUMENT'] as const) {
+    const world = calling(PUT, PUT, PUT);
+    for (const id of answered) await world.respond(id, error);
+    world.call(PUT);
+    await sent(world);
+    await world.reconnect();
+    expect(await sent(world)).toEqual(expected);
+  }
+});
+
+it('keeps a write back while the one before it waits for its retry, but no release', async () => {
+  const world = calling(PUT);
+  await world.respond(1, 'OVERLOADED');
+  world.call(PUT);
+  world.call(RELEASE);
+  expect(await sent(world)).toEqual(['1', '3']);
+  expect(await sent(world, BACKOFF_MS)).toEqual(['1', '2 after 1']);
+});
+
+it('keeps a write of a new session back until that of the old one has its response', async () => {
+  const world = calling(PUT);
+  expect(await sent(world)).toEqual(['1']);
+  world.pipeline.setSession('s2');
+  world.call(PUT);
+  expect(await sent(world)).toEqual([]);
+  await world.respond(1, 'SESSION_NOT_FOUND');
+  expect(await sent(world)).toEqual(['1', '2 after 1']);
+});
+
+it('repeats the writes of an old session together', async () => {
+  const world = calling(PUT, PUT);
+  await sent(world);
+  world.pipeline.setSession('s2');
+  await world.reconnect();
+  expect(await sent(world)).toEqual(['1', '2 after 1']);
+});
+
+it('lets writes pass one that is over the rate limit', async () => {
+  const world = calling(PUT);
+  await world.respond(1, THROTTLED);
+  world.call(PUT);
+  expect(await sent(world)).toEqual(['1', '2']);
+});
+
+it('leaves the field out for a node that does not know it, until the next connection', async () => {
+  const world = calling(PUT, PUT, PUT);
+  await sent(world);
+  await world.respond(2, UNKNOWN_FIELD);
+  await world.respond(3, 'OVERLOADED');
+  expect(await sent(world, BACKOFF_MS)).toEqual(['2', '3']);
+  await world.reconnect();
+  expect(await sent(world)).toEqual(['1', '2 after 1', '3 after 2']);
+});
+
+it.each([refusal('INVALID_ARGUMENT', { field: 'key' }), refusal('TOO_LARGE', { field: 'follows' })])(
+  'does not repeat a write after $code for $details.field',
+  async (error) => {
+    const world = calling(PUT, PUT, PUT);
+    await sent(world);
+    await world.respond(2, error);
+    await world.reconnect();
+    expect(await sent(world)).toEqual(['1', '3 after 1']);
+  },
+);
