@@ -44,6 +44,13 @@ it('does not wait for a process that has left the roster at home', () => {
   expect(rollCall.result({ ...QUESTION, place: 'old' })).toMatchObject({ patienceMs: 0 });
 });
 
+it('waits for a process that runs under a new id, although its former one has said farewell', () => {
+  const own = afterSeeing(PAIR);
+  const former = { ...listed('b', { state: 'stopping', heartbeat: null }), id: 'former' };
+  own.take(viewOf(listed('a', { report: own.report }), listed('b'), former), null, 0);
+  expect(own.result(QUESTION)).toMatchObject({ witnesses: 'some' });
+});
+
 it('does not vouch for an owner without standbys', () => {
   const standby = afterSeeing(viewOf(listed('b')));
   standby.take(viewOf(listed('b', { report: standby.report })), null, 0);
