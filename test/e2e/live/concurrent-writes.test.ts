@@ -104,3 +104,111 @@ it('two writes meet although the link between their nodes is slow', async () => 
   links.release();
   expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([1, ['current']]);
 });
+
+describe('two writes through different followers', () => {
+  async function start() {
+    const links = slowLinks();
+    const fleet = await Fleet.start({ nodes: 3 });
+    const leader = fleet.cluster.leaderId ?? '';
+    const followers = fleet.cluster.nodeIds.filter((each) => each !== leader);
+    const configs: ConfigClient[] = [];
+    for (const [at, node] of followers.entries()) configs.push((await fleet.connectTo(node)).config(LAYERS[at] ?? ''));
+    const addReader = async (validate: z.ZodType<Limits>) =>
+      fleet.add({ client: await fleet.connectTo(leader), layers: LAYERS, validate });
+    return { links, fleet, leader, followers, configs, addReader };
+  }
+
+  it.each([1, 2])('meet although those cannot reach each other, and %i may be stored', async (most) => {
+    const { links, fleet, leader, configs, addReader } = await start();
+    await addReader(atMost(most));
+    links.hold((to, from) => to !== leader && from !== leader);
+    const writes = configs.map((config, at) => set(config, `k${at}`));
+    expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([most, ['current']]);
+  });
+
+  it.each([0, 1])('meet although follower %i is slow to reach any node', async (slow) => {
+    const { links, fleet, followers, configs, addReader } = await start();
+    const bothAsked = gate();
+    await addReader(
+      atMost(1).refine(async (value) => Object.keys(value).length !== 2 || bothAsked.passed.then(() => true)),
+    );
+    const writes = configs.map((config, at) => set(config, `k${at}`));
+    void Promise.allSettled(writes);
+    await fleet.pass();
+    links.hold((to, from) => from === followers[slow] || (to === followers[slow] && followers.includes(from)));
+    bothAsked.open();
+    await fleet.pass(260);
+    links.release();
+    expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([1, ['current']]);
+  });
+
+  it('meet although one follower is cut off during all of the other write', async () => {
+    const { fleet, followers, configs, addReader } = await start();
+    const { live } = await addReader(atMost(1));
+    // Keeps the first write waiting.
+    await addReader(Limits.refine(async ({ k0 }) => !k0 || gate().passed));
+    const first = configs.slice(0, 1).map((config) => set(config, 'k0'));
+    void Promise.allSettled(first);
+    await fleet.pass();
+    await fleet.cluster.partition(followers.slice(0, 1));
+    await fleet.finish(Promise.all(configs.slice(1).map((config) => config.set('limits/k1', 1, { force: true }))));
+    await fleet.finish(fleet.cluster.heal());
+    expect([await storedCount(fleet, first), live.value]).toEqual([0, { max: 1, k1: 1 }]);
+  });
+
+  it('do not wait for a follower that hangs', async () => {
+    const { links, fleet, followers, configs, addReader } = await start();
+    await addReader(Limits);
+    links.hold((to, from) => [to, from].includes(followers[1] ?? ''));
+    let isStored = false;
+    void configs[0]?.set('limits/k0', 1).then(() => (isStored = true));
+    await fleet.pass(100);
+    expect(isStored).toBe(true);
+  });
+});
+
+describe.each([1, 3])('a promotion by hand in a cluster of %i', (nodes) => {
+  /** The canary accepts everything, so the roll-out of `k0` goes on whatever else is written. */
+  async function baking() {
+    const fleet = await Fleet.start({ nodes });
+    await fleet.add({ layers: LAYERS });
+    const { live } = await fleet.add({ layers: LAYERS, validate: atMost(1) });
+    const plan = { stages: [1], bakeMs: 3_600_000 };
+    const rollout = await fleet.finish(fleet.config.rollout([{ key: 'limits/k0', value: 1 }], plan));
+    await fleet.pass();
+    return { fleet, rollout, live, team: (await fleet.connectTo(`n${nodes}`)).config('team') };
+  }
+
+  it('is refused if it is invalid with a later write, unless it is forced', async () => {
+    const { fleet, rollout, team } = await baking();
+    await fleet.finish(set(team, 'k1'));
+    const refusal = { code: 'STRICT_REFUSED', message: expect.stringMatching(/too many.*--force/) };
+    await expect(fleet.finish(rollout.promote())).rejects.toMatchObject(refusal);
+    expect(await fleet.finish(rollout.status())).toMatchObject({ phase: 'bake' });
+    const { revision } = await fleet.finish(rollout.promote({ force: true }));
+    expect(await fleet.finish(rollout.status())).toMatchObject({ phase: 'promoted', revision });
+  });
+
+  it('meets a simultaneous write', async () => {
+    const { fleet, rollout, team, live } = await baking();
+    const slow = gate();
+    await fleet.add({ layers: LAYERS, validate: Limits.refine(async ({ k1 }) => !k1 || slow.passed.then(() => true)) });
+    const writes: Promise<unknown>[] = [set(team, 'k1')];
+    await fleet.pass();
+    writes.push(rollout.promote());
+    void Promise.allSettled(writes);
+    await fleet.pass();
+    slow.open();
+    expect(await storedCount(fleet, writes)).toBe(1);
+    expect(Object.keys(live.value)).toHaveLength(2);
+  });
+
+  it('passes a silent instance', async () => {
+    const { fleet, rollout, live } = await baking();
+    let isSilent = false;
+    await fleet.add({ layers: LAYERS, validate: Limits.refine(async () => !isSilent || gate().passed) });
+    await fleet.pass();
+    isSilent = true;
+    expect([await storedCount(fleet, [rollout.promote()]), live.value]).toEqual([1, { max: 1, k0: 1 }]);
+  });
+});

@@ -66,4 +66,32 @@ export const FIXES_2_0_WRITES = [
     tests: ['libs/state-machine/src/apply/exactly-once-cache.test.ts', '--testNamePattern=the one that it follows'],
     undoes: { release: '2.0.0', fix: 'take effect in the order of its calls' },
   },
+  {
+    id: 'leader-keeps-write-order-to-itself',
+    breaks: 'two followers with a slow link store writes that a service rejects together',
+    file: 'libs/node-service/src/config/write-check/write-order.ts',
+    find: 'if (entry !== null) this.tellPeers(() => noticeOf(entry));',
+    replace:
+      'if (entry !== null) for (const peer of this.parts.connectedPeers()) if (id.startsWith(peer)) this.parts.peers.notify(peer, noticeOf(entry));',
+    tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=cannot reach each other'],
+    undoes: { release: '2.0.0', fix: 'were invalid together' },
+  },
+  {
+    id: 'cut-off-node-trusts-old-answers',
+    breaks: 'a write is stored on top of one that its node has missed',
+    file: 'libs/node-service/src/config/write-check/concurrent-writes.ts',
+    find: 'order.connectionCount !== connectionCount',
+    replace: 'false',
+    tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=cut off during'],
+    undoes: { release: '2.0.0', fix: 'were invalid together' },
+  },
+  {
+    id: 'promotion-by-hand-asks-nobody',
+    breaks: 'a promotion stores a change that a later write has made invalid',
+    file: 'libs/node-service/src/config/write-check/intended-writes.ts',
+    find: '? command.promotes :',
+    replace: '? false :',
+    tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=unless it is forced'],
+    undoes: { release: '2.0.0', fix: 'A promotion by hand' },
+  },
 ];

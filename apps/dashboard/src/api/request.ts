@@ -71,7 +71,7 @@ export async function request<Result>(path: string, options: RequestOptions = {}
       path,
       body === null
         ? { ...options, query: { ...query, force: true } }
-        : { ...options, body: `{"force":true,${body.slice(1)}` },
+        : { ...options, body: body === '{}' ? '{"force":true}' : `{"force":true,${body.slice(1)}` },
     );
   if (typeof json?.code === 'string') throw new ApiError(json);
   if (response?.status === 401 || response?.status === 403)

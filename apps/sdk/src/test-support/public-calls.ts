@@ -343,6 +343,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
     {
       progress: { args: [{}], options: { signal } },
       done: { args: [{}], options: { signal, applied: true } },
+      promote: { args: [{}], options: { force: true } },
       abort: { args: ['a'], alsoTakes: optionalFirst },
     },
     { progress: first },

@@ -113,8 +113,12 @@ export const ROLLOUT_OPERATIONS = {
     rollout: checkPlan,
     ...CHANGE_CONTEXT,
   }),
-  /** Skips the remaining stages, but not the check. */
-  rolloutPromote: sessionWrite<OfRollout, AtRevision>({ namespace: checkNamespace, id: checkPositive }),
+  /** Skips the remaining stages, but not the check. Unless it is forced, a reader can refuse it like any write. */
+  rolloutPromote: sessionWrite<OfRollout & Pick<ChangeContext, 'force'>, AtRevision>({
+    namespace: checkNamespace,
+    id: checkPositive,
+    force: CHANGE_CONTEXT.force,
+  }),
   rolloutAbort: sessionWrite<OfRollout & { readonly comment?: string }, AtRevision>({
     namespace: checkNamespace,
     id: checkPositive,

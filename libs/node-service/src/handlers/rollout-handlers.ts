@@ -70,12 +70,13 @@ export const ROLLOUT_HANDLERS = {
     settingsOf: ({ namespace, changes }) => ({ namespace, writes: changes, startsRollout: true }),
   },
   rolloutPromote: {
-    toCommand: ({ namespace, id }) => ({
+    toCommand: ({ namespace, id, force }) => ({
       type: 'rolloutEnd',
       prefix: settingKey(namespace),
       id,
       promotes: true,
       comment: '',
+      ...(force === true && { check: 'forced' }),
     }),
     toResult: atRevision,
   },

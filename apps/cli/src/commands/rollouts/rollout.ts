@@ -16,7 +16,7 @@ import { warningText } from '../../changes/plan-text.js';
 import { followRollout } from '../../changes/follow-rollout.js';
 import { firstOf, headline, phaseText } from '../../changes/rollout-text.js';
 
-type Flags = { readonly watch?: true; readonly comment?: string };
+type Flags = { readonly watch?: true; readonly force?: true; readonly comment?: string };
 /** Returns the status to print, or null for none. */
 type Action = (
   rollout: Rollout,
@@ -50,10 +50,12 @@ export function addRolloutCommands(program: Command, output: Output): void {
   )
     .description('Shows the phase of a roll-out, the values that it tries, and its instances.')
     .option('--watch', 'show its progress until it ends, and fail if it is aborted');
-  addAction(parent.command('promote'), output, async (rollout) => {
-    await rollout.promote();
+  addAction(parent.command('promote'), output, async (rollout, { force }) => {
+    await rollout.promote({ force: force === true });
     return rollout.status();
-  }).description('Stores the change now, even if no canary has applied it or proved healthy.');
+  })
+    .description('Stores the change now, even if no canary has applied it or proved healthy.')
+    .option('--force', 'store it even if an instance now rejects it');
   addAction(parent.command('abort'), output, async (rollout, { comment }) => {
     await rollout.abort(comment);
     return rollout.status();

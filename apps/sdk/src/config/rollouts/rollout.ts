@@ -27,6 +27,7 @@ export type StartedRollout = { readonly rollout?: Rollout | null };
 type FollowOptions = { readonly signal?: AbortSignal };
 
 const checkFollow = optionCheck<FollowOptions>('rollout.progress', { signal: SIGNAL });
+const checkPromote = optionCheck<{ readonly force?: boolean }>('rollout.promote', { force: FLAG });
 const checkDone = optionCheck<FollowOptions & { readonly applied?: boolean }>('rollout.done', {
   signal: SIGNAL,
   applied: FLAG,
@@ -132,9 +133,11 @@ export class Rollout {
   /**
    * Skips the rest of the present stage and all later ones, and stores the change, even if no canary has applied it.
    * @throws LatchkeyError with the code CONFLICT during the check, or after an abort
+   * @throws LatchkeyError with the code STRICT_REFUSED if an instance now rejects the change, unless `force` is set
    */
-  async promote(): Promise<{ readonly revision: number }> {
-    return this.parts.requests.call({ op: 'rolloutPromote', ...this.#address() });
+  async promote(options: { readonly force?: boolean } = {}): Promise<{ readonly revision: number }> {
+    const { force } = checkPromote(options);
+    return this.parts.requests.call({ op: 'rolloutPromote', ...this.#address(), ...(force === true && { force }) });
   }
 
   /**

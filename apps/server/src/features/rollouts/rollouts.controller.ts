@@ -17,6 +17,7 @@ import {
   GetRolloutQuery,
   ListRolloutsQuery,
   NamespaceStatusQuery,
+  PromoteRolloutBody,
   StartRolloutBody,
 } from './rollouts.dto.js';
 
@@ -97,19 +98,21 @@ export class RolloutsController {
   }
 
   @Post(`${ROLLOUTS}/:id/promote`)
+  @ApiBody({ type: PromoteRolloutBody, required: false })
   @ApiRoute({
     id: 'promoteRollout',
     summary: 'Skip the unfinished stages, and store the change',
     response: 'Written',
-    errors: ['NOT_FOUND', 'CONFLICT'],
+    errors: ['NOT_FOUND', 'CONFLICT', 'STRICT_REFUSED'],
   })
   promote(
     @Requests() requests: ApiRequests,
     @NamespaceParam() namespace: string,
     @IdParam() id: string,
+    @JsonBody() { force }: PromoteRolloutBody,
     @IdempotencyKey() idempotencyKey?: string,
   ): Promise<Json<'Written'>> {
-    return requests.execute('rolloutPromote', { namespace, id: idOf(id) }, { idempotencyKey });
+    return requests.execute('rolloutPromote', { namespace, id: idOf(id), force }, { idempotencyKey });
   }
 
   @Post(`${ROLLOUTS}/:id/abort`)

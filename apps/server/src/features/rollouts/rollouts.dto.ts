@@ -1,9 +1,13 @@
 import { ConfigChangeBody } from '../config/config-namespace.dto.js';
 import { IsRolloutPlan } from '../config/config.dto.js';
-import { IsFlagText, IsNaturalText, IsText, OptionalField } from '../../api/input/field-rules.js';
+import { IsFlag, IsFlagText, IsNaturalText, IsText, OptionalField } from '../../api/input/field-rules.js';
 
 export class StartRolloutBody extends ConfigChangeBody {
   @IsRolloutPlan() rollout!: object;
+}
+
+export class PromoteRolloutBody {
+  @OptionalField() @IsFlag('Stores the change even if a reader now rejects it.') force?: boolean;
 }
 
 export class AbortRolloutBody {

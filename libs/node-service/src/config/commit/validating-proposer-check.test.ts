@@ -52,6 +52,7 @@ describe('a write that the check refuses', () => {
     ['change', set('a')],
     ['put', put(KEY, '1')],
     ['deletion', del(KEY)],
+    ['promotion', { type: 'rolloutEnd', prefix: 'config/app/', id: 1, promotes: true, comment: '' }],
     ['transaction that only deletes', txn([], [del(KEY)])],
   ])('is not stored by a %s, whose stand-in needs the same permissions', async (_name, write) => {
     const { log, codesOf } = world({ refused: [write] });

@@ -58,6 +58,7 @@ function withheld(command: Command | undefined): ValueCommand {
 /** Only a command that may write a value can carry a verdict, so a deletion becomes a transaction. */
 function asValueCommand(command: Command): ValueCommand {
   if (command.type === 'delete') return { type: 'transaction', comparisons: [], success: [command], failure: [] };
+  if (command.type === 'rolloutEnd') return { ...NO_CHANGE, prefix: command.prefix };
   return command.type === 'transaction' || writesSettings(command) ? command : NO_CHANGE;
 }
 

@@ -15,6 +15,7 @@ import { PlanWaits } from '../commit/plan-waits.js';
 import { ReturningReaders } from '../readers/returning-readers.js';
 import { RollCall } from '../readers/roll-call.js';
 import { ConcurrentWrites } from '../write-check/concurrent-writes.js';
+import { WriteOrder } from '../write-check/write-order.js';
 import { proposeAdvance } from './promotion-check.js';
 import { RolloutDriver } from './rollout-driver.js';
 import { RolloutWatches } from './rollout-watches.js';
@@ -59,10 +60,11 @@ export function attachRollouts(
   const isEnabled = (): boolean => node.clusterVersion.current >= BEHAVIOURS.release2;
   const acceptanceCalls = new AcceptanceCalls({ ...calling, acceptances, returning, isEnabled });
   const readBarrier = (): Promise<unknown> => node.replica.readBarrier();
+  const leaderId = (): NodeId | null => node.replica.status().leaderId;
   const asking = {
     returning,
     questions: new Questions({ ...calling, ...identity }),
-    concurrent: new ConcurrentWrites({ ...calling, ...identity, readBarrier }),
+    concurrent: new ConcurrentWrites(new WriteOrder({ ...calling, ...identity, leaderId, readBarrier }), clock),
   };
   const advancing = { ...asking, reader, clock, readBarrier, propose: proposer.propose.bind(proposer) };
   const driver = new RolloutDriver({

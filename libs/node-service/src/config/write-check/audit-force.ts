@@ -17,8 +17,9 @@ export async function auditForce(
   command: Command,
   { credential = '', written }: Pick<CommandOrigin, 'credential'> & { readonly written: string },
 ): Promise<void> {
-  if (!reader.auth.isEnabled || !isChangeCommand(command)) return;
-  const prefixes = new Set(command.writes.map(({ name }) => namespacePrefixOf(command.prefix + name)));
+  if (!reader.auth.isEnabled || !(isChangeCommand(command) || command.type === 'rolloutEnd')) return;
+  const names = command.type === 'rolloutEnd' ? [''] : command.writes.map(({ name }) => name);
+  const prefixes = new Set(names.map((name) => namespacePrefixOf(command.prefix + name)));
   const detail = `${written}, by ${reader.auth.actor(credential, 0)?.identity ?? '(unknown)'}`;
   const notes = [...prefixes].slice(0, MAX_NAMESPACES).map((prefix): Command => ({
     type: 'auditNote',

@@ -1,14 +1,8 @@
 import { MAX_WRITE_WAIT_MS } from '@latchkey/contracts';
-import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import { namesOf, type Reader } from '@latchkey/state-machine';
-import type { PeerVersions } from '../../cluster/upgrade/peer-versions.js';
 import type { Layers } from './intended-writes.js';
-
-/** How long a write waits for a peer to confirm that it knows of it. */
-const CONFIRMATION_MS = 200;
-/** How long another node's write counts. The notice of its end may be lost. */
-const MAX_REMOTE_MS = 2 * MAX_WRITE_WAIT_MS;
+import { byPlace, type Entry, type WriteOrder } from './write-order.js';
 
 /** One write's knowledge of the others, while it is checked. */
 export type Turn = {
@@ -21,31 +15,7 @@ export type Turn = {
   readonly decide: <Objection>(ask: (layers: Layers) => Promise<Objection | null>) => Promise<Objection | null>;
 };
 
-type Parts = {
-  readonly nodeId: NodeId;
-  readonly clock: Clock;
-  readonly peers: Pick<PeerVersions, 'notify' | 'onNotice'>;
-  readonly connectedPeers: () => readonly NodeId[];
-  readonly readBarrier: () => Promise<unknown>;
-};
-/** A write that has taken its place. Tickets are Lamport timestamps, so all nodes order the writes alike. */
-type Entry = {
-  readonly from: NodeId;
-  readonly ticket: number;
-  readonly layers: Layers;
-  readonly decision: PromiseWithResolvers<void>;
-  state: 'undecided' | 'accepted' | 'refused';
-};
-type Proposal = { readonly entries: Entry[]; readonly listeners: ((other: Entry) => void)[] };
-/** Values are in base64. */
-type Sent = readonly (readonly [prefix: string, values: readonly (readonly [string, string | null])[]])[];
-/** Each number is a ticket. */
-type Notice = {
-  readonly writeEntered?: { readonly ticket: number; readonly layers: Sent };
-  readonly writeKnown?: number;
-  readonly writeAccepted?: number;
-  readonly writeEnded?: number;
-};
+type Proposal = { readonly ids: string[]; readonly listeners: ((other: Entry) => void)[] };
 
 /**
  * Two writes that a reader accepts one by one may be invalid together, as a higher minimum and a lower maximum are. So
@@ -53,13 +23,14 @@ type Notice = {
  */
 export class ConcurrentWrites {
   private readonly proposals = new Map<object, Proposal>();
-  /** Of all nodes, by node and ticket. */
-  private readonly entries = new Map<string, Entry>();
-  private readonly unconfirmed = new Map<number, (peer: NodeId) => void>();
-  private lastTicket = 0;
 
-  constructor(private readonly parts: Parts) {
-    parts.peers.onNotice(({ from, notice }) => this.receive(from, notice));
+  constructor(
+    private readonly order: WriteOrder,
+    private readonly clock: Clock,
+  ) {
+    order.onPlaced((entry) => {
+      for (const { listeners } of this.proposals.values()) for (const listener of listeners) listener(entry);
+    });
   }
 
   /**
@@ -70,9 +41,11 @@ export class ConcurrentWrites {
     const touched = views.filter((view) => touches(own, view));
     const matters = ({ layers }: Entry): boolean =>
       !replaces(own, layers) && touched.some((view) => touches(layers, view));
-    const others = [...this.entries.values()].filter(matters);
-    const { entries = [], listeners = [] } = this.proposals.get(proposal) ?? {};
-    this.proposals.set(proposal, { entries, listeners });
+    const { order, clock } = this;
+    const { connectionCount } = order;
+    const others = order.open().filter(matters);
+    const { ids = [], listeners = [] } = this.proposals.get(proposal) ?? {};
+    this.proposals.set(proposal, { ids, listeners });
     listeners.push((other) => matters(other) && others.push(other));
     let asked: readonly Entry[] = [];
     let isEarlier = ({ state }: Entry): boolean => state === 'accepted';
@@ -80,25 +53,25 @@ export class ConcurrentWrites {
     const withOthers = (): Layers =>
       (asked = earlier()).length === 0 ? own : merged([...asked.map(({ layers }) => layers), own]);
     const decide: Turn['decide'] = async (ask) => {
-      if (touched.length === 0) return null;
-      // The time keeps the tickets of a restarted node above its earlier ones.
-      const ticket = Math.max(this.lastTicket + 1, Math.floor(this.parts.clock.wallTimeMs()));
-      const entry = this.add(this.parts.nodeId, ticket, own);
-      entries.push(entry);
-      await this.announce(entry);
-      // One with a higher ticket has been accepted only if it did not hear of this one in time.
+      if (touched.length === 0 || !this.proposals.has(proposal)) return null;
+      const id = order.newId();
+      ids.push(id);
+      const entry = await order.place(id, own);
+      // One with a higher ticket has been accepted only if it did not wait for this one.
       const accepted = new Set(earlier());
       isEarlier = (each) => accepted.has(each) || (each.state !== 'refused' && byPlace(each, entry) < 0);
       let objection: Awaited<ReturnType<typeof ask>> = null;
-      const deadlineMs = this.parts.clock.nowMs() + MAX_WRITE_WAIT_MS;
-      for (;;) {
+      const deadlineMs = clock.nowMs() + MAX_WRITE_WAIT_MS;
+      // While a connection was down, a write may have been stored that this node has never heard of.
+      for (let mayHaveMissed = order.connectionCount !== connectionCount; ; mayHaveMissed = false) {
         const now = earlier();
-        if (now.length === asked.length && now.every((each, at) => each === asked[at])) break;
+        if (!mayHaveMissed && now.length === asked.length && now.every((each, at) => each === asked[at])) break;
         objection = await ask(withOthers());
         // The answer holds only if none of them is refused.
         await this.within(deadlineMs, Promise.all(asked.map(({ decision }) => decision.promise)));
       }
-      this.tell(objection === null ? { writeAccepted: ticket } : { writeEnded: ticket });
+      if (objection === null) order.accept(id);
+      else order.end(id);
       return objection;
     };
     return { withOthers, decide };
@@ -106,69 +79,18 @@ export class ConcurrentWrites {
 
   /** The proposal is stored, or has failed. */
   ended(proposal: object): void {
-    for (const { ticket, state } of this.proposals.get(proposal)?.entries ?? [])
-      if (state !== 'refused') this.tell({ writeEnded: ticket });
+    for (const id of this.proposals.get(proposal)?.ids ?? []) this.order.end(id);
     this.proposals.delete(proposal);
   }
 
-  /** A peer's confirmation follows its own notices. So afterwards, this node knows every write with a lower ticket. */
-  private async announce({ ticket, layers: own }: Entry): Promise<void> {
-    const { clock, peers, connectedPeers } = this.parts;
-    const waiting = new Set(connectedPeers());
-    if (waiting.size === 0) return;
-    const layers: Sent = Array.from(own, ([prefix, values]) => [
-      prefix,
-      Array.from(values, ([name, value]) => [name, value && Buffer.from(value).toString('base64')]),
-    ]);
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.unconfirmed.set(ticket, (peer) => waiting.delete(peer) && waiting.size === 0 && resolve());
-    for (const peer of waiting) peers.notify(peer, { writeEntered: { ticket, layers } });
-    await this.within(clock.nowMs() + CONFIRMATION_MS, promise);
-    this.unconfirmed.delete(ticket);
-    // A slow peer must not stop writes. But they need the leader anyway, and its response follows its notices too.
-    if (waiting.size > 0) await this.parts.readBarrier();
-  }
-
   private async within(deadlineMs: number, work: Promise<unknown>): Promise<void> {
-    const { clock } = this.parts;
+    const { clock } = this;
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), resolve);
     await Promise.race([work, promise]);
     timer.cancel();
   }
-
-  /** Tells all nodes, this one included. */
-  private tell(notice: Notice): void {
-    const { nodeId, peers, connectedPeers } = this.parts;
-    this.receive(nodeId, notice);
-    for (const peer of connectedPeers()) peers.notify(peer, notice);
-  }
-
-  private add(from: NodeId, ticket: number, layers: Layers): Entry {
-    const entry: Entry = { from, ticket, layers, decision: Promise.withResolvers(), state: 'undecided' };
-    this.lastTicket = Math.max(this.lastTicket, ticket);
-    this.entries.set(`${from} ${ticket}`, entry);
-    for (const { listeners } of this.proposals.values()) for (const listener of listeners) listener(entry);
-    return entry;
-  }
-
-  private receive(from: NodeId, { writeEntered, writeKnown, writeAccepted, writeEnded }: Notice): void {
-    if (writeKnown !== undefined) this.unconfirmed.get(writeKnown)?.(from);
-    const entry = this.entries.get(`${from} ${writeAccepted ?? writeEnded}`);
-    if (entry?.state === 'undecided') entry.state = writeAccepted === undefined ? 'refused' : 'accepted';
-    entry?.decision.resolve();
-    if (writeEnded !== undefined) this.entries.delete(`${from} ${writeEnded}`);
-    if (writeEntered === undefined) return;
-    const { ticket, layers } = writeEntered;
-    const decoded = (values: Sent[number][1]): ReadonlyMap<string, Uint8Array | null> =>
-      new Map(values.map(([name, text]) => [name, text === null ? null : Buffer.from(text, 'base64')]));
-    this.add(from, ticket, new Map(layers.map(([prefix, values]) => [prefix, decoded(values)])));
-    this.parts.peers.notify(from, { writeKnown: ticket });
-    this.parts.clock.setTimer(MAX_REMOTE_MS, () => this.entries.delete(`${from} ${ticket}`));
-  }
 }
-
-const byPlace = (one: Entry, other: Entry): number => one.ticket - other.ticket || (one.from < other.from ? -1 : 1);
 
 const touches = (layers: Layers, view: Reader): boolean =>
   [...layers].some(([prefix, values]) => view.prefixes.includes(prefix) && namesOf(values).touches(view));

@@ -5,6 +5,7 @@ import {
   isSingleKey,
   key as toKey,
   namespacePrefixOf,
+  runningWithId,
   type Command,
   type Key,
   type Operation,
@@ -22,7 +23,7 @@ export function maySetOrDelete(command: Command | Operation): boolean {
   if (command.type === 'put') return command.key.startsWith(CONFIG_PREFIX);
   if (command.type === 'delete') return command.range.start.startsWith(CONFIG_PREFIX);
   if (command.type === 'transaction') return [...command.success, ...command.failure].some(maySetOrDelete);
-  return isChangeCommand(command);
+  return command.type === 'rolloutEnd' ? command.promotes : isChangeCommand(command);
 }
 
 /** What commands would write to the present settings. One whose condition does not hold writes nothing. */
@@ -53,6 +54,12 @@ function writesOf(reader: StateReader, command: Command | Operation): readonly W
   if (command.type === 'transaction') {
     const branch = command.comparisons.every((each) => holds(keys, each)) ? command.success : command.failure;
     return branch.flatMap((each) => writesOf(reader, each));
+  }
+  if (command.type === 'rolloutEnd') {
+    const running = runningWithId(reader.rollouts, command.id);
+    // `apply` refuses these.
+    if (running?.rollout.prefix !== command.prefix || running.rollout.phase === 'check') return [];
+    return Array.from(running.candidate, ([name, value]) => [command.prefix + name, value]);
   }
   if (!isChangeCommand(command)) return [];
   const { prefix, writes } = command;

@@ -42,6 +42,8 @@ type Terms = {
   readonly mayBeHidden?: boolean;
   readonly undoneRevision?: number;
   readonly isSync?: boolean;
+  /** The start of its roll-out was judged in full. Only the readers may have changed their minds. */
+  readonly isPromotion?: boolean;
 };
 
 /** The error of a write that `force` would let through. */
@@ -90,7 +92,7 @@ export class WriteCheck {
     const all = commands.filter((each) => each !== null);
     const deadlineMs = clock.nowMs() + Math.min(...all.map(waitOf));
     // A burst of writes costs the readers one question, if all is well.
-    if (all.length > 1 && all.every((each) => !isChangeCommand(each) || each.type === 'configChange')) {
+    if (all.length > 1 && all.every(isPlainWrite)) {
       const joint = intendedWrites(reader, all);
       const parts = all.map((each) => intendedWrites(reader, [each]));
       const terms = { proposal, may, deadlineMs, isAsked: false, mayBeHidden: true };
@@ -118,22 +120,23 @@ export class WriteCheck {
       isAsked,
       isStrict = false,
       isSync = false,
+      isPromotion = false,
       mayBeHidden = false,
       undoneRevision = 0,
     }: Terms,
   ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
     // Nobody has typed a value that comes from the history.
-    const own = undoneRevision > 0 ? [] : this.ownObjections(layers, may);
+    const own = undoneRevision > 0 || isPromotion ? [] : this.ownObjections(layers, may);
     if (own.length > 0) return refusalOf(own);
-    const hidden = mayBeHidden ? null : await this.judgeEffect(layers, { may, undoneRevision, isSync });
+    const hidden = mayBeHidden || isPromotion ? null : await this.judgeEffect(layers, { may, undoneRevision, isSync });
     if (hidden !== null || isStrict) return hidden;
     const turn = this.parts.concurrent.turnOf(proposal, layers, this.viewsOf(layers));
     const poll = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
     if (poll.rejection !== null) return isAsked ? null : refusalOf(this.rejectionBy(poll.rejection, layers, may));
-    const slips = await schedulerOf(clock).share(
-      slippedKeys({ reader, layers, may, isSync }, this.viewsOf(layers), poll),
-    );
+    const slips = isPromotion
+      ? []
+      : await schedulerOf(clock).share(slippedKeys({ reader, layers, may, isSync }, this.viewsOf(layers), poll));
     if (slips.length > 0) return refusalOf(slips);
     if (isAsked) return null;
     // Only those that have answered, so that a silent one is not awaited twice.
@@ -180,6 +183,9 @@ export class WriteCheck {
 const waitOf = (command: Command): number =>
   Math.min(MAX_WRITE_WAIT_MS, command.type === 'syncCommit' ? (command.checkTimeoutMs ?? Infinity) : Infinity);
 
+const isPlainWrite = (command: Command): boolean =>
+  isChangeCommand(command) ? command.type === 'configChange' : command.type !== 'rolloutEnd';
+
 const sizeOf = (layers: Layers): number => [...layers.values()].reduce((sum, { size }) => sum + size, 0);
 
 /** A plan stores nothing, but that of a folder says whether its sync would be refused. */
@@ -194,6 +200,7 @@ function roleOf(command: Command): Omit<Terms, 'proposal' | 'may' | 'deadlineMs'
     isAsked: 'plan' in command || ('rollout' in command && command.rollout !== null),
     undoneRevision: undoneRevisionOf(command),
     isSync,
+    isPromotion: command.type === 'rolloutEnd',
     isStrict: command.type === 'checkStart' && command.isStrict,
   };
 }
