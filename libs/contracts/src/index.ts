@@ -84,7 +84,7 @@ export type {
 } from './operations/kv.js';
 export type { LEASE_OPERATIONS, LeaseResult } from './operations/leases.js';
 export type { AcquireResult, Blocker, LockHold, LOCK_OPERATIONS, WireBlocker } from './operations/locks.js';
-export type { WatchMessage, WatchRequest, WireEvent } from './watch.js';
+export { concealedPast, type WatchedRecord, type WatchMessage, type WatchRequest, type WireEvent } from './watch.js';
 export { isLeaseIdText, isWellFormedText } from './validation/field-checks.js';
 export { isNestedTooDeep, MAX_JSON_DEPTH } from './validation/json-depth.js';
 export { InvalidRequest } from './validation/invalid-request.js';

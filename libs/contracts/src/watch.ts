@@ -1,9 +1,29 @@
-import type { ErrorBody } from './errors.js';
+import { errorBody, type ErrorBody } from './errors.js';
 import type { WireRange, WireRecord } from './records.js';
 
+/** `isConcealed`: the plain past of a setting that has become a secret. Its value is encrypted, so it is not what was stored. */
+export type WatchedRecord = WireRecord & { readonly isConcealed?: true };
+
 export type WireEvent =
-  | { readonly type: 'put'; readonly record: WireRecord; readonly previous: WireRecord | null }
-  | { readonly type: 'delete'; readonly key: string; readonly revision: number; readonly previous: WireRecord | null };
+  | { readonly type: 'put'; readonly record: WatchedRecord; readonly previous: WatchedRecord | null }
+  | {
+      readonly type: 'delete';
+      readonly key: string;
+      readonly revision: number;
+      readonly previous: WatchedRecord | null;
+    };
+
+/** The error for a reader of raw keys that asks for such a past. */
+export const concealedPast = (
+  errorCode: 'SECRET_UNAVAILABLE' | 'COMPACTED',
+  key: string,
+  details: { readonly compactRevision?: number } = {},
+): ErrorBody =>
+  errorBody(
+    errorCode,
+    `${key.replace(/^config\//, '')} overlaps a secret now, or has become one; read its past with "config history --reveal" or "config diff --reveal" (reveal: true)`,
+    { reason: 'notRevealed', key, ...details },
+  );
 
 export type WatchRequest = {
   readonly range: WireRange;

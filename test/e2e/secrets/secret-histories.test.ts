@@ -194,6 +194,23 @@ it('a raw read of the plain past of a secret fails, and gives no other value', a
   expect((await kv.range({ key }, { revision, keysOnly: true })).count).toBe(1);
 });
 
+it('a raw watch over HTTP fails in a replay of the plain past of a secret, and skips it when it resumes', async () => {
+  const config = newConfig();
+  const { revision } = await config.set(KEY, 'hunter2');
+  const sealed = await config.set(KEY, 'other', SECRET);
+  const firstEvent = async (headers: Record<string, string>): Promise<string> => {
+    const query = `prefix=config/${config.namespace}/&fromRevision=${revision}`;
+    const { body } = await fetch(`${cluster.endpoints[0]}/v1/watch?${query}`, { headers });
+    let text = '';
+    for await (const chunk of body?.pipeThrough(new TextDecoderStream()) ?? [])
+      if (/data: .*\n/.test((text += chunk))) break;
+    return /data: (.*)/.exec(text)?.[1] ?? '';
+  };
+  expect(JSON.parse(await firstEvent({}))).toMatchObject({ code: 'COMPACTED', details: { compactRevision: revision } });
+  const resumed = await firstEvent({ 'last-event-id': String(revision - 1) });
+  expect(JSON.parse(resumed)).toMatchObject({ type: 'put', revision: sealed.revision });
+});
+
 it('a copy through a file keeps its secrets secret, or fails', () => {
   const copies = fc.record({
     secret: fc.constantFrom<[string, unknown]>(

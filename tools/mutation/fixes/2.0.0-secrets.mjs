@@ -60,4 +60,13 @@ export const FIXES_2_0_SECRETS = [
     built: 'server',
     undoes: { release: '2.0.0', fix: 'the plain past of a setting' },
   },
+  {
+    id: 'raw-watch-gives-ciphertext',
+    breaks: 'a watcher takes ciphertext for the value that was stored',
+    file: 'libs/node-service/src/config/secrets/past-secrets.ts',
+    find: 'value: sealed, isConcealed: true',
+    replace: 'value: sealed',
+    tests: ['test/e2e/secrets/raw-watches.test.ts', '--testNamePattern=that past'],
+    undoes: { release: '2.0.0', fix: 'the plain past of a setting' },
+  },
 ];

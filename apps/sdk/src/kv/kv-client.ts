@@ -1,5 +1,6 @@
-import type { Consistency, RangeResult, WireEvent, WireRange } from '@latchkey/contracts';
+import { concealedPast, type Consistency, type RangeResult, type WireEvent, type WireRange } from '@latchkey/contracts';
 import { despiteCompaction } from '@latchkey/job-status';
+import { errorFromBody } from '../errors/latchkey-error.js';
 import { CHECKED_LATER, FLAG, NUMBER, optionCheck, SIGNAL } from '../options/option-checks.js';
 import type { RequestPort } from '../requests/request-port.js';
 import { unlessAborted } from '../waiting/races.js';
@@ -45,7 +46,7 @@ export type KvEvent = {
   readonly revision: number;
   /** The new entry, or null for a delete. */
   readonly entry: KvEntry | null;
-  /** The previous entry. Null if there was none, or the option `previous` was not set. */
+  /** The previous entry. Null if there was none, it has become a secret, or the option `previous` was not set. */
   readonly previous: KvEntry | null;
 };
 
@@ -147,7 +148,7 @@ export class KvClient {
     const subscription = this.watches.subscribe({ ...checkWatch(options), range: toRange(keyOrRange) });
     return streamFrom({
       pull: () => subscription.next(),
-      itemOf: kvEvent,
+      itemOf: (event) => kvEvent(event, subscription.createdAtRevision ?? 0),
       stop: () => subscription.end(null),
       opened: () => subscription.opened(),
     });
@@ -164,9 +165,14 @@ export class KvClient {
   }
 }
 
-function kvEvent(event: WireEvent): KvEvent {
+/** A replay fails at a concealed value, as a read does. A running watch skips it, because a later event replaces it. */
+function kvEvent(event: WireEvent, replayedThrough: number): KvEvent | null {
   const revision = eventRevision(event);
-  const previous = entryOrNull(event.previous);
+  if (event.type === 'put' && event.record.isConcealed === true) {
+    if (revision > replayedThrough) return null;
+    throw errorFromBody(concealedPast('COMPACTED', event.record.key, { compactRevision: revision }));
+  }
+  const previous = event.previous?.isConcealed === true ? null : entryOrNull(event.previous);
   return event.type === 'put'
     ? { type: 'put', key: event.record.key, revision, entry: new KvEntry(event.record), previous }
     : { type: 'delete', key: event.key, revision, entry: null, previous };

@@ -78,6 +78,7 @@ describe('a watch', () => {
       [6, 7],
       7,
     ]);
+    expect(subscription.createdAtRevision).toBe(5);
     tell(2, progress(8), progress(3));
     reconnect();
     expect([ops(), hub.size, await soon(subscription.opened())]).toEqual([

@@ -46,6 +46,7 @@ export class Subscription {
   /** The next revision to deliver. Null for a watch from "now", until a node has said which revision that is. */
   #nextRevision: number | null;
   #created = false;
+  #createdAtRevision: number | null = null;
   #isServed = false;
   #resumed = false;
   #paused = false;
@@ -76,6 +77,11 @@ export class Subscription {
   /** Everything up to here has been received; null before a node has said where "now" is. */
   get receivedThrough(): number | null {
     return this.#nextRevision === null ? null : this.#nextRevision - 1;
+  }
+
+  /** The revision at which a node first accepted the watch. Events up to it are a replay. */
+  get createdAtRevision(): number | null {
+    return this.#createdAtRevision;
   }
 
   /** Resolves when a node has accepted the watch, or its reader has ended it. Rejects when it was refused. */
@@ -110,6 +116,7 @@ export class Subscription {
     switch (message.type) {
       case 'created':
         this.#created = this.#isServed = true;
+        this.#createdAtRevision ??= message.revision;
         this.#nextRevision ??= message.revision + 1;
         this.#tellOpened();
         return;

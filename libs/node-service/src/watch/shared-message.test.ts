@@ -3,7 +3,7 @@ import { revision, type Command } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { del, put, txn } from '../../../state-machine/src/test-support/commands.js';
 import { TestMachine } from '../../../state-machine/src/test-support/test-machine.js';
-import { valueAtHand } from '../cluster/history/past-values.js';
+import { valueAtHand, type ValueOf } from '../cluster/history/past-values.js';
 import { eventMessages, LARGE_MESSAGE_BYTES, MAX_WATCH_MESSAGE_BYTES, SharedMessage } from './shared-message.js';
 
 const KIB = 1_024;
@@ -30,6 +30,17 @@ describe('the messages of events', () => {
       ],
     });
     expect(message?.byteCount).toBe(130 + 131 + 65 + (withPrevious ? 130 + 131 : 0));
+  });
+
+  it('mark the records that are concealed', () => {
+    const { revisions } = new TestMachine().run(put('a', '1'), put('a', '2'));
+    const shown: ValueOf = (record) => ({ ...valueAtHand(record), ...(record.version === 1 && { isConcealed: true }) });
+    const { content } = atOnce(eventMessages(revisions, true, shown))[0] ?? {};
+    const records =
+      content?.type === 'events'
+        ? content.events.flatMap((each) => [each.previous, 'record' in each ? each.record : null])
+        : [];
+    expect(records.map((each) => each?.isConcealed)).toEqual([undefined, true, true, undefined]);
   });
 
   it('end at 256 KiB, but never within a revision', () => {

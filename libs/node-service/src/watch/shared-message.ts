@@ -1,6 +1,6 @@
-import type { WatchMessage, WireEvent } from '@latchkey/contracts';
+import type { WatchedRecord, WatchMessage, WireEvent } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
-import { pastValueBytes, type PastKeyEvent, type PastRecord } from '@latchkey/state-machine';
+import { pastValueBytes, type KeyRecord, type PastKeyEvent, type PastRecord } from '@latchkey/state-machine';
 import { textOfBytes } from '../wire/key-text.js';
 import { wireRecord } from '../wire/wire-record.js';
 import { valueAtHand, type ValueOf } from '../cluster/history/past-values.js';
@@ -87,11 +87,14 @@ export function* eventMessages(
 export const keyOfEvent = (event: PastKeyEvent): string => (event.type === 'put' ? event.record.key : event.key);
 
 function wireEvent(event: PastKeyEvent, withPrevious: boolean, valueOf: ValueOf): WireEvent {
-  const previous = withPrevious && event.previous !== null ? wireRecord(valueOf(event.previous)) : null;
+  const previous = withPrevious && event.previous !== null ? watchedRecord(valueOf(event.previous)) : null;
   return event.type === 'put'
-    ? { type: 'put', record: wireRecord(valueOf(event.record)), previous }
+    ? { type: 'put', record: watchedRecord(valueOf(event.record)), previous }
     : { type: 'delete', key: textOfBytes(event.key), revision: event.modRevision, previous };
 }
+
+const watchedRecord = (record: KeyRecord): WatchedRecord =>
+  'isConcealed' in record ? { ...wireRecord(record), isConcealed: true } : wireRecord(record);
 
 function approximateBytes(event: PastKeyEvent, withPrevious: boolean): number {
   const own = event.type === 'put' ? recordBytes(event.record) : DELETION_OVERHEAD_BYTES + event.key.length;

@@ -9,11 +9,14 @@ export const revisionOf = (event: WireEvent): number =>
   event.type === 'put' ? event.record.modRevision : event.revision;
 
 /** Writes a watch's messages as server-sent events, one for each change. */
-export const encodingOf = (format: symbol, json: EventJson): Encoding => ({
-  format,
-  encode: (message) => textOf(watchChunks(message, json)),
-  encodeInChunks: (message) => watchChunks(message, json),
-});
+export function encodingOf(format: symbol, json: EventJson, isShown?: (event: WireEvent) => boolean): Encoding {
+  const encodeInChunks = (message: WatchMessage): Generator<string, void, void> =>
+    watchChunks(
+      isShown && message.type === 'events' ? { ...message, events: message.events.filter(isShown) } : message,
+      json,
+    );
+  return { format, encode: (message) => textOf(encodeInChunks(message)), encodeInChunks };
+}
 
 function* watchChunks(message: WatchMessage, json: EventJson): Generator<string, void, void> {
   switch (message.type) {

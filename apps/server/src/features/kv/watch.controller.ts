@@ -13,16 +13,21 @@ import { QueryFields, StreamedReply } from '../../api/routes/route-parameters.js
 import { watchedRange, WatchStreams } from '../../api/streams/watch-streams.js';
 import { jsonRecord } from './json-shapes.js';
 import { WatchQuery } from './kv.dto.js';
+import { isConcealed, replaySink } from './replay-sink.js';
 import { encodingOf, revisionOf } from './watch-texts.js';
 
 const HISTORY_CHANGED =
   'the cluster was recreated or restored and has a different history; read the current state and watch from there';
 
-const ENCODING = encodingOf(Symbol('kv events'), (event): Json<'KeyEvent'> => {
-  const revision = revisionOf(event);
-  if (event.type === 'delete') return { type: 'delete', revision, key: event.key };
-  return { type: 'put', revision, ...jsonRecord(event.record) };
-});
+const ENCODING = encodingOf(
+  Symbol('kv events'),
+  (event): Json<'KeyEvent'> => {
+    const revision = revisionOf(event);
+    if (event.type === 'delete') return { type: 'delete', revision, key: event.key };
+    return { type: 'put', revision, ...jsonRecord(event.record) };
+  },
+  (event) => !isConcealed(event),
+);
 
 @ApiTags('Keys')
 @Controller('v1/watch')
@@ -57,6 +62,7 @@ export class WatchController {
     const stream = this.streams.open(response, { ...ENCODING, stamp });
     if (stream === null) return;
     if (fromRevision === undefined) stream.write(idText(prepared.revision));
-    this.streams.subscribe(response, stream, prepared);
+    const isReplay = query.fromRevision !== undefined && !lastEventId;
+    this.streams.subscribe(response, isReplay ? replaySink(stream, prepared.revision) : stream, prepared);
   }
 }

@@ -1,25 +1,26 @@
 // The history holds revoked secrets, and the plain values of settings that have become secret since.
 import { isSameJson, keysAbove } from '@latchkey/config/jobs';
-import type { ConfigNote } from '@latchkey/contracts';
+import { concealedPast, type ConfigNote } from '@latchkey/contracts';
 import type { Steps } from '@latchkey/scheduler';
 import { CONFIG_PREFIX, isSecretValue, key as toKey, SECRET_MARKER, type KeyRecord } from '@latchkey/state-machine';
 import { settingKey } from '../settings/config-command.js';
 import { firstOf } from '../settings/warning-text.js';
 import { differences, type Snapshot } from '../settings/snapshots.js';
 import { textOfBytes } from '../../wire/key-text.js';
-import { wireError } from '../../wire/wire-error.js';
+import { wireError, WireError } from '../../wire/wire-error.js';
 import { keepSecrets, unchangedNote, type Rewrite } from './keep-secrets.js';
 import { fieldsAt, jsonBytes, mayHaveFields, parsedObject, SecretKeys, type SecretParts } from './secret-fields.js';
 import { settingPath } from '../../cluster/encryption/secret-sealer.js';
 
 /** A record as a reader gets it. A past plain value that has become a secret is encrypted, so that reading it takes `reveal`. */
-export function concealed(parts: SecretParts, record: KeyRecord): KeyRecord {
+export function concealed(parts: SecretParts, record: KeyRecord): KeyRecord & { readonly isConcealed?: true } {
   const { reader, sealer } = parts;
   const { key, value, modRevision } = record;
   if (!key.startsWith(CONFIG_PREFIX) || value.length === 0 || isSecretValue(value)) return record;
   if (reader.get(key)?.modRevision === modRevision) return record;
   if (!hasBecomeSecret(parts, record)) return record;
-  return { ...record, value: sealer.keyIds.length === 0 ? Buffer.from(SECRET_MARKER) : sealer.sealPast(record) };
+  const sealed = sealer.keyIds.length === 0 ? Buffer.from(SECRET_MARKER) : sealer.sealPast(record);
+  return { ...record, value: sealed, isConcealed: true };
 }
 
 /** For a reader of raw keys, which would take the ciphertext for the value that it had stored. @throws WireError */
@@ -29,11 +30,7 @@ export function asStored(
   errorCode: 'SECRET_UNAVAILABLE' | 'COMPACTED',
 ): KeyRecord {
   if (concealed(parts, record) === record) return record;
-  throw wireError(
-    errorCode,
-    `${settingPath(record.key)} overlaps a secret now, or has become one; read its past with "config history --reveal" or "config diff --reveal" (reveal: true)`,
-    { reason: 'notRevealed', key: textOfBytes(record.key) },
-  );
+  throw new WireError(concealedPast(errorCode, textOfBytes(record.key)));
 }
 
 type Past = Pick<KeyRecord, 'key' | 'value'> & { readonly modRevision: number };
