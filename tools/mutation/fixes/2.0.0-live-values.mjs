@@ -37,6 +37,15 @@ export const FIXES_2_0_LIVE_VALUES = [
     undoes: { release: '2.0.0', fix: 'while a cluster with another history has none' },
   },
   {
+    id: 'jumped-store-counts-as-restored',
+    breaks: 'a kill switch is undone',
+    file: 'apps/sdk/src/config/live/lost-settings.ts',
+    find: 'isOtherHistory ? this.#notRestored(last, next) :',
+    replace: 'isOtherHistory ? (next.revision < 2 ** 40 ? last.settings : []) :',
+    tests: ['test/e2e/live/lost-store.test.ts'],
+    undoes: { release: '2.0.0', fix: 'keeps each one that a recreated cluster lacks' },
+  },
+  {
     id: 'python-lost-setting-becomes-default',
     breaks: 'a kill switch is undone',
     file: 'examples/python/latchkey.py',

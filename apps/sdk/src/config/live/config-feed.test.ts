@@ -12,7 +12,7 @@ const SECRET = Buffer.from('latchkey:secret:6fe6033a9d53554e:…');
 const RANGE = { prefix: 'config/app/' };
 
 const record = (key: string, revision: number, value: Uint8Array = toJsonBytes(revision)): WireRecord => ({
-  ...{ key: `config/app/${key}`, value, lease: null, version: 1, updatedAtMs: 0 },
+  ...{ key: `config/app/${key}`, value, lease: null, version: 1, updatedAtMs: 1_000 },
   ...{ createRevision: revision, modRevision: revision },
 });
 const put = (...args: Parameters<typeof record>): WireEvent => ({
@@ -26,7 +26,7 @@ const remove = (key: string, revision: number): WireEvent => ({
   revision,
   previous: null,
 });
-const setting = (key: string, value: unknown) => ({ key, value, namespace: 'app' });
+const setting = (key: string, value: unknown) => ({ key, value, namespace: 'app', updatedAt: new Date(1_000) });
 
 /** A feed of the namespace `app`, without the key `other`. */
 function feedOf(reveal = false) {

@@ -12,6 +12,8 @@ export type SourcedSetting = {
   readonly value: unknown;
   readonly namespace: string;
   readonly secret?: true;
+  /** The time of its last write. A last-known-good file has it as text, or not at all. */
+  readonly updatedAt?: Date | string | undefined;
   /** The cluster has lost it, and this is its last value. */
   readonly isLost?: true;
 };
@@ -32,6 +34,8 @@ export type FeedState<Setting = SourcedSetting> = ConfigState<Setting> &
     readonly keyCount?: number;
     /** The history that a last-known-good file names. */
     readonly savedHistoryId?: string | null;
+    /** When a last-known-good file was saved. It stands in for the id and the times that a file of 1.0 lacks. */
+    readonly savedAtMs?: number;
   };
 
 export const isLater = (one: Position, other: Position): boolean =>
@@ -78,8 +82,8 @@ export async function settingsOf(
   const keyPrefix = `config/${namespace}/`;
   const included = records.filter(({ key }) => includes(key.slice(keyPrefix.length)));
   return (await revealRecords(requests, included, { reveal })).map((record) => {
-    const { key, value, secret } = configEntry(record, keyPrefix);
-    return { key, value, namespace, ...secretField(secret) };
+    const { key, value, secret, updatedAt } = configEntry(record, keyPrefix);
+    return { key, value, namespace, updatedAt, ...secretField(secret) };
   });
 }
 
@@ -104,12 +108,13 @@ export class NamespaceFeed implements ConfigFeed {
     // A batch holds whole revisions and makes one state. A state for each change would block the application.
     for (let parts = await source.pull(); parts !== null; parts = await source.pull()) {
       let revision: number | null = null;
-      for (const change of parts.map(source.itemOf)) {
+      for (const part of parts) {
+        const change = source.itemOf(part);
         if (change === null || (change.type !== 'reset' && !this.parts.includes(change.key))) continue;
         ({ revision } = change);
-        if (change.type === 'set') this.#set(change);
-        else if (change.type === 'delete') this.#values.delete(change.key);
-        else this.#replace(change.entries);
+        if (part.type === 'put') this.#set({ ...change, updatedAt: new Date(part.record.updatedAtMs) });
+        else if (part.type === 'delete') this.#values.delete(change.key);
+        else this.#replace(part.entries);
       }
       if (revision !== null) return this.#state(revision, source.historyEpoch);
     }
@@ -146,8 +151,8 @@ export class NamespaceFeed implements ConfigFeed {
     for (const entry of entries) if (this.parts.includes(entry.key)) this.#set(entry);
   }
 
-  #set({ key, value, secret }: Omit<SourcedSetting, 'namespace'>): void {
-    this.#values.set(key, { key, value, namespace: this.namespace, ...secretField(secret) });
+  #set({ key, value, secret, updatedAt }: Omit<SourcedSetting, 'namespace'>): void {
+    this.#values.set(key, { key, value, namespace: this.namespace, updatedAt, ...secretField(secret) });
   }
 
   #state(revision: number, historyEpoch: number): FeedState {

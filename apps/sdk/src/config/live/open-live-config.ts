@@ -36,6 +36,7 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
       ? null
       : new LastKnownGoodFile(options.lastKnownGoodFile, [...namespaces, path], options);
   let saved = file === null ? null : await file.load();
+  const savedAtMs = Date.now() - (saved?.ageMs ?? 0);
   const { contact, history } = parts.watches;
   const startedAtMs = contact.nowMs();
   // A file that no longer passes the validator is no fallback.
@@ -49,7 +50,7 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
     if (state === null) throw unanswered('the cluster gave no value in time', parts.whyUnanswered());
     start.isClusterUp = true;
     if (saved !== null && fallback?.status === 'fulfilled') {
-      const last = { ...saved, historyEpoch: FILE_EPOCH };
+      const last = { ...saved, savedAtMs, historyEpoch: FILE_EPOCH };
       lost.check(last, state);
       const whole = lost.complete(last, state);
       const lacking = errorOfLost(whole);
@@ -91,7 +92,7 @@ async function firstValue<Value extends object>(parts: LiveConfigParts<Value>): 
       'LATCHKEY_STALE_CONFIG',
       `${namespaces.join()}/${path} starts with old values, saved ${Math.ceil(ageMs / 1_000)} s ago in ${options.lastKnownGoodFile}: ${withEndpoints(String(error), error)}`,
     );
-    const first = { revision, settings, savedHistoryId, historyEpoch: FILE_EPOCH, value: fallback.value };
+    const first = { revision, settings, savedHistoryId, savedAtMs, historyEpoch: FILE_EPOCH, value: fallback.value };
     return { ...start, feed: source.feed(), first, isFromFile: true, provenAtMs: startedAtMs - ageMs };
   }
 }
