@@ -53,7 +53,7 @@ export type {
   ReplicaPhase,
   ReplicaStatus,
 } from './replica-api.js';
-export { MAX_KEPT_CLAIMS, MAX_REMEMBERED_CLAIMS, MAX_SNAPSHOT_CHUNK_BYTES } from './limits.js';
+export { ADMISSION_CALLERS_MS, MAX_KEPT_CLAIMS, MAX_REMEMBERED_CLAIMS, MAX_SNAPSHOT_CHUNK_BYTES } from './limits.js';
 export type { RememberedClaim } from './identity/remembered-claims.js';
 export { markOf, rememberedClaims } from './identity/remembered-claims.js';
 export {

@@ -17,6 +17,7 @@ import { NODE_SERVICE } from '../injection-tokens.js';
 import type { NodeSettings } from '../settings/settings.js';
 import type { CopyGuard } from '../copies/copy-guard.js';
 import type { FailedLoads } from './failed-loads.js';
+import { refusingCallers } from './refuse-callers.js';
 
 export type CandidateParts = {
   readonly id: string;
@@ -94,7 +95,7 @@ export class Candidate implements CandidateNode {
 
   private async build(): Promise<BuiltNode> {
     const { id, settings, loggers, copies } = this.parts;
-    const stores = await copies.stores(id);
+    const stores = refusingCallers(await copies.stores(id), settings, loggers.part('peers'));
     const onFailed = (cause: unknown): void => void copies.explain(id, cause).then(this.parts.onFailed);
     const onRemoved = (): void => onFailed(new Error('this node was removed from its cluster'));
     const node = await buildNode(settings, loggers, { onFailed, onRemoved }, stores);
