@@ -194,7 +194,10 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
   beforeAll(async () => {
     const key = join(folder, 'server.key');
     certificate = join(folder, 'server.crt');
-    const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost'.split(' ');
+    const request =
+      'req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext keyUsage=digitalSignature,keyEncipherment,cRLSign'.split(
+        ' ',
+      );
     execFileSync('openssl', [...request, '-keyout', key, '-out', certificate], { stdio: 'ignore' });
     chmodSync(key, 0o600);
     const account = await accountFor(folder);
@@ -273,6 +276,35 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
 
   const openssl = (words: string): unknown => execFileSync('openssl', words.split(' '), { cwd: folder, stdio: 'pipe' });
 
+  const authority = (name: string): string => `ca -config ca.cnf -cert ${name}.crt -keyfile ${name}.key`;
+  const publish = (...names: string[]): void =>
+    writeFileSync(join(folder, 'crl'), names.map((name) => openssl(`${authority(name)} -gencrl -crldays 1`)).join(''));
+  const emptyIndex = (): void => {
+    writeFileSync(join(folder, 'index'), '');
+    writeFileSync(join(folder, 'ca.cnf'), '[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\n');
+  };
+
+  it('is refused unless a current list of its own leaves it out, as in psql', async () => {
+    emptyIndex();
+    openssl('req -x509 -newkey rsa:2048 -nodes -subj /CN=stranger -keyout stranger.key -out stranger.crt');
+    const url = urlWith(`?sslrootcert=${certificate}&sslcrl=${folder}/crl`);
+    publish('stranger');
+    await expect(expectToWork(`${url}&host=localhost`)).rejects.toThrow('a current list from each authority');
+    openssl(`${authority('server')} -gencrl -crl_lastupdate 200101000000Z -crl_nextupdate 200102000000Z -out crl`);
+    await expect(expectToWork(`${url}&host=localhost`)).rejects.toThrow('CRL has expired');
+    openssl(`${authority('stranger')} -revoke stranger.crt`);
+    publish('stranger', 'server');
+    await expectToWork(`${url}&host=localhost`);
+    await expectToWork(`${url}&sslmode=verify-ca`);
+    await expect(expectToWork(url)).rejects.toThrow('use a host name from the TLS certificate');
+    openssl(`${authority('server')} -revoke server.crt`);
+    publish('stranger', 'server');
+    for (const mode of ['verify-full', 'verify-ca', 'prefer'])
+      await expect(expectToWork(`${url}&host=localhost&sslmode=${mode}`)).rejects.toThrow(
+        /revoked.*new TLS certificate/,
+      );
+  });
+
   it('is replaced by one from a CA, which is refused once sslcrl revokes it', async () => {
     for (const name of ['other', 'ca'])
       openssl(`req -x509 -newkey rsa:2048 -nodes -subj /CN=${name} -keyout ${name}.key -out ${name}.crt`);
@@ -282,20 +314,18 @@ describe('a self-signed certificate', { tags: ['openssl'] }, () => {
     const trusting = urlWith(`?host=localhost&sslrootcert=${folder}/ca.crt`);
     await waitFor('the new certificate', () => expectToWork(trusting).then(() => true));
 
-    writeFileSync(join(folder, 'index'), '');
-    writeFileSync(join(folder, 'ca.cnf'), '[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\n');
-    const authority = (name: string): string => `ca -config ca.cnf -cert ${name}.crt -keyfile ${name}.key`;
-    const publish = (...names: string[]): void =>
-      writeFileSync(
-        join(folder, 'crl'),
-        names.map((name) => openssl(`${authority(name)} -gencrl -crldays 1`)).join(''),
-      );
+    emptyIndex();
     const url = `${trusting}&sslcrl=${folder}/crl`;
+    writeFileSync(join(folder, 'crl'), '');
     await expect(expectToWork(url)).rejects.toThrow('cannot read sslcrl');
     publish('other');
     await expect(expectToWork(url)).rejects.toThrow('a current list from each authority');
     publish('other', 'ca');
     await expectToWork(url);
+    openssl(`${authority('ca')} -revoke ca.crt`);
+    publish('ca');
+    await expect(expectToWork(url)).rejects.toThrow('revoked');
+    emptyIndex();
     openssl(`${authority('ca')} -revoke server.crt`);
     publish('other', 'ca');
     await expect(expectToWork(url)).rejects.toThrow(/revoked.*new TLS certificate/);
