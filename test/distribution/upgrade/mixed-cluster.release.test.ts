@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { z } from 'zod';
 import { runCli } from '../../support/cli.js';
 import { runDoctor } from '../../support/doctor.js';
 import { scratchDirectory } from '../../support/scratch.js';
@@ -44,4 +45,18 @@ it.each(['n1', 'n2'])('both builds accept the same keepalives while %s leads', a
     await expect.poll(statuses).toEqual([200, 200, 200, 400, 400, 400]);
     expect((await httpCall(url, { method: 'PUT', path, body: { holding: [1] } })).body).toMatchObject({ lost: [1] });
   }
+});
+
+it.each(['n1', 'n2'])('a new follower checks and stores settings while %s leads', async (leader) => {
+  await lead(cluster, leader);
+  await using client = await connect({ endpoints: [cluster.url('n3')] });
+  const config = client.config(`under-${leader}`);
+  await config.set('max', 1);
+  await config.live('', { validate: z.object({ max: z.int().max(10) }) });
+  const put = async (value: number): Promise<number> => {
+    const path = `/v1/config/${config.namespace}/max`;
+    return (await httpCall(cluster.url('n3'), { method: 'PUT', path, body: { value } })).status;
+  };
+  await expect.poll(async () => (await config.status()).instances).toHaveLength(1);
+  expect([await put(2), await put(11), (await config.get('max'))?.value]).toEqual([200, 422, 2]);
 });
