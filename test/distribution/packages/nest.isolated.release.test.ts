@@ -64,7 +64,21 @@ async function checkUnitTest(): Promise<void> {
   assert.deepEqual([await orders.holds(1), orders.settings.value.max], [true, 3]);
 }
 
+/** The module sees a factory's result through a private method of Nest. */
+async function checkEarlyOverride(): Promise<void> {
+  class Seeds { @Locked('seeds') async plant() { return 0; } }
+  class MoreSeeds extends Seeds { override async plant() { return currentLock().fencingToken; } }
+  const providers = [
+    { provide: Seeds, useFactory: () => new MoreSeeds() },
+    { provide: 'token', useFactory: (seeds: Seeds) => seeds.plant(), inject: [Seeds] },
+  ];
+  const app = await Test.createTestingModule({ imports: [LatchkeyTestingModule], providers }).compile();
+  assert.ok(app.get('token') > 0);
+  await app.close();
+}
+
 export async function scenario(): Promise<void> {
+  await checkEarlyOverride();
   await checkUnitTest();
   for (const isGlobal of [false, true]) await checkLifecycle(isGlobal);
   const cluster = await createTestCluster();

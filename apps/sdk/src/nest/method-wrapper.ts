@@ -1,11 +1,14 @@
 import { Inject } from '@nestjs/common';
 import { ClientFactory } from './application/client-factory.js';
 import { LatchkeyRuntime } from './application/latchkey.runtime.js';
+import { PendingRuntime } from './application/pending-runtime.js';
 import { intercepted } from './intercepted.js';
 import { callHolding, lockParameters, type HeldLock } from './locks/current-lock.js';
 
 /** The property that holds the runtime. Nest quotes the symbol's description when the module is missing. */
 const RUNTIME = Symbol('LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test');
+/** An own property that an object shares with its proxies. */
+const IDENTITY = Symbol('identity');
 const OVERRIDES = 'latchkey:overrides';
 export const NEEDS_MODULE =
   'needs an application that imports LatchkeyModule.forRoot(), or LatchkeyTestingModule in a test';
@@ -23,6 +26,7 @@ export type Method = {
 
 export type MethodCall = {
   readonly runtime: LatchkeyRuntime;
+  /** The same for an object and its proxies. */
   readonly instance: object;
   readonly args: readonly unknown[];
   /** Calls the original method. */
@@ -68,7 +72,9 @@ export function wrapMethod(
   Reflect.defineMetadata(RUNTIME, [...checksOf(target), check, warn], target);
 
   async function wrapper(this: { [RUNTIME]?: unknown } | undefined, ...args: unknown[]): Promise<unknown> {
-    const runtime = this?.[RUNTIME] ?? findRuntime(this);
+    const found = this?.[RUNTIME] ?? findRuntime(this);
+    const runtime =
+      found instanceof PendingRuntime ? (found.runtime ?? (await found.wait(labelOf(target, key)))) : found;
     // A test double must behave the same whether or not an earlier application has had its class wrapped.
     if (isOverride && this !== undefined && !LatchkeyRuntime.isReal(runtime)) return original.apply(this, args);
     // A mock would resolve without calling the method.
@@ -81,7 +87,7 @@ export function wrapMethod(
       for (const index of lockParameters(target, key, isOverride)) args[index] = held;
       return callHolding({ held, isCurrent, label: labelOf(target, key) }, () => original.apply(this, args));
     };
-    return around({ runtime, instance: this, args, proceed });
+    return around({ runtime, instance: identityOf(this), args, proceed });
   }
 
   Object.defineProperties(wrapper, { name: { value: original.name }, length: { value: original.length } });
@@ -115,15 +121,15 @@ export function onOverride({ target, key }: Method, wrap: (override: Method) => 
     if (!target.isPrototypeOf(prototype) || seen.has(prototype)) return;
     seen.add(prototype);
     visit(Object.getPrototypeOf(prototype));
-    const method: unknown = Object.getOwnPropertyDescriptor(prototype, key)?.value;
+    const method = ownValue(prototype, key);
     if (typeof method === 'function') replace(prototype, method);
   };
   const visitInstance = (instance: object): void => {
     const prototype: object = Object.getPrototypeOf(instance);
-    if (!target.isPrototypeOf(prototype) || seen.has(instance)) return;
-    seen.add(instance);
+    if (!target.isPrototypeOf(prototype) || seen.has(identityOf(instance))) return;
+    seen.add(identityOf(instance));
     visit(prototype);
-    const own: unknown = Reflect.get(instance, key);
+    const own = ownValue(instance, key) ?? Reflect.get(instance, key);
     const method: Callable | undefined = isMethod(prototype, key) ? Reflect.get(prototype, key) : undefined;
     if (typeof own !== 'function' || own === method) return;
     // A proxy may make a new function at each read, which calls the method.
@@ -135,6 +141,11 @@ export function onOverride({ target, key }: Method, wrap: (override: Method) => 
   };
   Reflect.defineMetadata(OVERRIDES, [...visitorsOf(target), { visit, visitInstance }], target);
 }
+
+/** A proxy may wrap or bind what is read through it, but shows its target's descriptors as they are. */
+const ownValue = (object: object, key: string | symbol): unknown => Object.getOwnPropertyDescriptor(object, key)?.value;
+
+const identityOf = (instance: object): object => ownValue(instance, IDENTITY) ?? instance;
 
 const visitorsOf = (target: object): readonly Visitor[] => Reflect.getMetadata(OVERRIDES, target) ?? [];
 
@@ -157,11 +168,12 @@ function injectRuntime(target: object): void {
 /** Runs as soon as Nest has built the instance, because a route keeps the method that it finds before any hook. */
 function adopt(instance: object, runtime: unknown): void {
   Reflect.defineProperty(instance, RUNTIME, { value: runtime, configurable: true, writable: true });
+  if (!Object.hasOwn(instance, IDENTITY)) Reflect.defineProperty(instance, IDENTITY, { value: {}, configurable: true });
   for (const { visitInstance } of visitorsOf(instance)) visitInstance(instance);
 }
 
 /** Gives an instance its runtime, because Nest injects no properties into the result of `useFactory` or `useValue`. */
-export function bindRuntime(instance: object, runtime: LatchkeyRuntime): void {
+export function bindRuntime(instance: object, runtime: LatchkeyRuntime | PendingRuntime): void {
   if (checksOf(instance).length > 0) adopt(instance, runtime);
 }
 
@@ -172,7 +184,7 @@ export function checkDecorators(instance: object, runtime: LatchkeyRuntime): voi
 
 const checksOf = (target: object): readonly Check[] => Reflect.getMetadata(RUNTIME, target) ?? [];
 
-/** Finds the runtime for a result of `useFactory` or `useValue` that another provider calls while Nest is building that one. */
+/** Finds the runtime for a provider that is called before Nest has injected its properties, as in a cycle of `forwardRef`. */
 function findRuntime(instance: object | undefined): unknown {
   if (instance === undefined) return undefined;
   const runtime = ClientFactory.providerBeside(instance, LatchkeyRuntime);

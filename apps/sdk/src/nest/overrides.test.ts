@@ -158,17 +158,6 @@ describe('an override of a @Locked method', () => {
     expect([await traced.pay(1, app.get(Latchkey)), logged]).toEqual([['orders/1', 'stock'], []]);
   });
 
-  it('leaves a mock of the loader of lazy modules as it is', async () => {
-    const loader = { load: vi.fn<() => string>(() => 'module') };
-    const app = await Test.createTestingModule({ imports: [LatchkeyModule.forRoot(cluster.connectOptions)] })
-      .overrideProvider(LazyModuleLoader)
-      .useValue(loader)
-      .compile();
-    onTestFinished(() => app.close());
-    expect(loader.load()).toBe('module');
-    expect(loader.load).toHaveBeenCalledOnce();
-  });
-
   it('takes them as a route', async () => {
     const client = await cluster.connect();
     class Base {

@@ -1,57 +1,53 @@
-// Nest injects no properties into the result of `useFactory` or `useValue`, and has no hook for one that it builds after the start.
+// Nest injects no properties into the result of `useFactory` or `useValue`, and has no hook before it hands one to another provider.
 import { isMap, isProxy, isSet } from 'node:util/types';
 import { Inject, Injectable } from '@nestjs/common';
-import { DiscoveryService, LazyModuleLoader } from '@nestjs/core';
-import { FEATURE_OPTIONS } from '../config/config-source.js';
-import { intercepted } from '../intercepted.js';
+import { ModulesContainer } from '@nestjs/core';
+import { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
 import { bindRuntime } from '../method-wrapper.js';
-import { DECLARED_OPTIONS } from '../module-options.js';
 import { LatchkeyRuntime } from './latchkey.runtime.js';
+import { PendingRuntime } from './pending-runtime.js';
+
+type NestModule = NonNullable<InstanceWrapper['host']>;
+/** Where Nest keeps a provider's instance for one context. */
+type Slot = { readonly instance: unknown };
+
+/** By the core module of each application. */
+const runtimes = new WeakMap<NestModule, PendingRuntime>();
+const bound = new WeakMap<Slot, object>();
 
 /** Gives the runtime to each such result, also of a request or a lazily loaded module, so that its overrides get their decorators. */
 @Injectable()
 export class FactoryResults {
-  readonly #factories = new WeakSet<object>();
-
-  constructor(
-    @Inject(LatchkeyRuntime) private readonly runtime: LatchkeyRuntime,
-    @Inject(DiscoveryService) private readonly discovery: DiscoveryService,
-    @Inject(LazyModuleLoader) loader: LazyModuleLoader,
-  ) {
-    this.#bindProviders();
-    // A test may have replaced it.
-    if (!(loader instanceof LazyModuleLoader)) return;
-    const [load, loaded] = [loader.load.bind(loader), new WeakSet<object>()];
-    loader.load = async (...args) => {
-      const module = await load(...args);
-      if (!loaded.has(module)) this.#bindProviders();
-      loaded.add(module);
-      return module;
+  // Nest reads every instance through this method. A provider would come too late, because Nest builds all of them at once.
+  static {
+    const read = Reflect.get(InstanceWrapper.prototype, 'getInstanceByContextId');
+    InstanceWrapper.prototype.getInstanceByContextId = function (this: InstanceWrapper, ...args) {
+      const slot = read.apply(this, args);
+      if (this.isNotMetatype) bind(slot, this.host);
+      return slot;
     };
   }
 
-  #bindProviders(): void {
-    for (const provider of this.discovery.getProviders()) {
-      if (!provider.isNotMetatype) continue;
-      this.#bind(provider.instance);
-      for (const host of provider.getStaticTransientInstances()) this.#bind(host?.instance);
-      const factory = provider.metatype;
-      // The factories of `forRoot` and `forFeature` are recognised by their identity.
-      if (!factory || [this.#factories, DECLARED_OPTIONS, FEATURE_OPTIONS].some((known) => known.has(factory)))
-        continue;
-      provider.metatype = intercepted(factory, async (self, args) =>
-        this.#bind(await Reflect.apply(factory, self, args)),
-      );
-      this.#factories.add(provider.metatype);
-    }
+  constructor(@Inject(LatchkeyRuntime) runtime: LatchkeyRuntime, @Inject(ModulesContainer) modules: ModulesContainer) {
+    runtimeAmong(modules.values())?.resolve(runtime);
   }
+}
 
-  #bind(result: unknown): unknown {
-    if (isObject(result))
-      for (const instance of [result, ...membersOf(result)])
-        if (isObject(instance)) bindRuntime(instance, this.runtime);
-    return result;
-  }
+/** Undefined for an application without `LatchkeyModule`. */
+function runtimeAmong(modules: Iterable<NestModule>): PendingRuntime | undefined {
+  const core = [...modules].find(({ providers }) => providers.has(FactoryResults));
+  if (core !== undefined && !runtimes.has(core)) runtimes.set(core, new PendingRuntime());
+  return core && runtimes.get(core);
+}
+
+function bind(slot: Slot, module: NestModule | undefined): void {
+  const { instance: result } = slot;
+  if (!isObject(result) || bound.get(slot) === result) return;
+  // The core module is global, so every other module imports it once Nest has scanned them all.
+  const runtime = runtimeAmong(module?.imports ?? []);
+  if (runtime === undefined) return;
+  bound.set(slot, result);
+  for (const instance of [result, ...membersOf(result)]) if (isObject(instance)) bindRuntime(instance, runtime);
 }
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;

@@ -27,7 +27,7 @@ import { compileName } from './name-template.js';
 import { outerEnclosure, outlastDecorators } from './outer-calls.js';
 import { runOutlasting, type Outlast } from './outlast.js';
 import { hookPg } from './pg-hooks.js';
-import { asRunning, joiningOverride } from './super-calls.js';
+import { asRunning, joiningOverride, type LockedCall } from './super-calls.js';
 import { CallTransactions } from './transactions.js';
 
 type Names = string | readonly string[];
@@ -69,6 +69,7 @@ type Declared = {
   readonly name: Names | FromArguments<Names>;
   readonly options: LockedOptions;
   readonly maxHoldMs: number | undefined;
+  readonly mode: LockedCall['mode'];
 };
 
 const KNOWN_OPTIONS: Rules<LockedOptions> = {
@@ -101,7 +102,7 @@ export function Locked(name: Names | FromArguments<Names>, given: LockedOptions 
   return (target, key, descriptor) => {
     const problem = whyNoMethod('Locked', target, key);
     if (problem !== null) throw new TypeError(problem);
-    const declared: Declared = { name, options: { ...given, deadlockTimeoutMs }, maxHoldMs };
+    const declared: Declared = { name, options: { ...given, deadlockTimeoutMs }, maxHoldMs, mode: modeOf(given) };
     lockMethod({ target, key, descriptor }, declared);
     declareLocks(target, name);
     Reflect.defineMetadata(DECLARED_BY, target, target, key);
@@ -118,14 +119,14 @@ function lockMethod(locked: Method, declared: Declared): void {
     declared.name,
     locked.isOverride === true ? `${label}, which inherits it for want of its own @Locked` : label,
   );
-  const { maxHoldMs } = declared;
+  const { maxHoldMs, mode } = declared;
   const { waitMs = 30_000, weight, owner = label } = declared.options;
   let wasCalled = false;
   const around: Around = async (call) => {
     const names = namesOf(call.args);
-    const own = { instance: call.instance, target, key, names: [names].flat() };
+    const own = { instance: call.instance, target, key, names: [names].flat(), mode };
     const proceed: typeof call.proceed = (...args) => asRunning(own, () => call.proceed(...args));
-    return joiningOverride(own, declared.options.mode === 'read', (isJoining) =>
+    return joiningOverride(own, (isJoining) =>
       underLock({ ...call, proceed }, names, isJoining ? { ...declared.options, reentrant: true } : declared.options),
     );
   };
@@ -180,6 +181,11 @@ function lockMethod(locked: Method, declared: Declared): void {
     hookPg(runtime.transactionSources);
   });
   outlastDecorators(wrapper, target, key);
+}
+
+function modeOf({ mode, permits }: LockedOptions): LockedCall['mode'] {
+  if (mode === 'read') return mode;
+  return permits === undefined ? 'exclusive' : 'semaphore';
 }
 
 function acquireOptions(
