@@ -240,6 +240,7 @@ function runOrMakeRoom(
  */
 function isUnreadStream(result: unknown): boolean {
   const stream = result instanceof StreamableFile ? result.getStream() : result;
+  if (stream instanceof ReadableStream) return true;
   return stream instanceof Readable && stream.readable && stream.readableLength === 0;
 }
 

@@ -138,11 +138,14 @@ describe('@Locked', () => {
 });
 
 describe('a lock that may end before its work', () => {
-  it('is reported if the method returns a stream that has no data yet', async () => {
+  it.each([
+    ['Node', () => new StreamableFile(Readable.from(['later']))],
+    ['the web', () => new Blob(['later']).stream()],
+  ])('is reported if the method returns a stream of %s that has no data yet', async (_kind, stream) => {
     const orders = await startOrders();
     await orders.update(1, () => new StreamableFile(Buffer.from('ready')));
     expect(logged).toEqual([]);
-    await orders.update(1, () => new StreamableFile(Readable.from(['later'])));
+    await orders.update(1, stream);
     expect(logged).toEqual([expect.stringContaining('Orders.update returned a stream')]);
   });
 });
