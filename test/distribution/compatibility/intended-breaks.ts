@@ -36,7 +36,6 @@ export const INTENDED_BREAKS: readonly IntendedBreak[] = [
   { surface: 'sdk', changelog: '`SECRET_DELETED`', reported: [/no longer includes "(SECRET_DELETED|MASKED)"$/] },
   { surface: 'http', changelog: '`SECRET_DELETED`', reported: [/code: fewer choices$/] },
   { surface: 'sdk', changelog: '`onSlowInflow`', reported: [/\.onSlowInflow: removed$/] },
-  { surface: 'sdk', changelog: '`RunOnceResult`', reported: [/\.runOnce\b/] },
 ];
 
 /** Returns a line for each break that the list lacks, and for each item of the list that matches no break. */

@@ -100,6 +100,15 @@ export const FIXES_2_0_JOBS = [
     undoes: { release: '2.0.0', fix: 'ran without the lock' },
   },
   {
+    id: 'unstored-result-is-undefined',
+    breaks: 'later callers of runOnce take undefined for the result',
+    file: 'apps/sdk/src/once/run-once.ts',
+    find: 'result: unstoredResult(stored.key, resultError)',
+    replace: 'result',
+    tests: ['apps/sdk/src/once/unstored-result.test.ts'],
+    undoes: { release: '2.0.0', fix: 'took `undefined` for a result' },
+  },
+  {
     id: 'message-shows-holder',
     breaks: "an application's caller learns a holder's owner, host and lease",
     file: 'apps/sdk/src/locks/lock-held.ts',

@@ -13,6 +13,6 @@ export type AsJson<Value> = Value extends { toJSON(): infer Json }
 
 /**
  * What `runOnce` resolves to: the function's result as JSON. If that cannot be stored, the caller that ran the function gets
- * the result itself, and the others get `undefined`.
+ * the result itself, and the others get an object that throws when it is used.
  */
-export type RunOnceResult<Result> = Result | (AsJson<Result> extends Result ? never : AsJson<Result>) | undefined;
+export type RunOnceResult<Result> = Result | (AsJson<Result> extends Result ? never : AsJson<Result>);

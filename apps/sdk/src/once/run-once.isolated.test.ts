@@ -66,7 +66,8 @@ it.each([new Map(), 'x'.repeat(65_535)])(
     const { a, b } = await start();
     const onSkip = vi.fn<() => void>();
     expect(await a.runOnce('m', () => result)).toBe(result);
-    expect(await b.runOnce('m', () => 'again', { onSkip })).toBeUndefined();
+    const unstored = await b.runOnce('m', () => 'again', { onSkip });
+    expect(() => unstored?.length).toThrow(/^once\/m has run, but its result was not stored: result is/);
     expect(onSkip.mock.calls).toMatchObject([[{ resultError: expect.stringContaining('result is') }]]);
   },
 );
@@ -77,8 +78,8 @@ it('has the type of what any caller may get', async () => {
     await a.runOnce('a', () => ({ ids: [1] })),
     await a.runOnce('b', () => ({ at: new Date(0) })),
   ];
-  expectTypeOf(plain).toEqualTypeOf<{ ids: number[] } | undefined>();
-  expectTypeOf(dated?.at).toEqualTypeOf<Date | string | undefined>();
+  expectTypeOf(plain).toEqualTypeOf<{ ids: number[] }>();
+  expectTypeOf(dated.at).toEqualTypeOf<Date | string>();
   expect([plain, dated]).toEqual([{ ids: [1] }, { at: '1970-01-01T00:00:00.000Z' }]);
 });
 

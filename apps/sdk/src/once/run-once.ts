@@ -24,6 +24,7 @@ import { adviceFor, CHECKED_LATER, DURATION, FUNCTION, optionCheck, SIGNAL } fro
 import { warnOnce } from '../options/option-warnings.js';
 import { ExpiredRecords } from './expired-records.js';
 import { readOnceRecord, storableResult, type OnceRecord } from './once-record.js';
+import { unstoredResult } from './unstored-result.js';
 
 const RETRY_DELAY_MS = 250;
 /** A run is late if it takes this many times as long as the previous one. */
@@ -40,7 +41,7 @@ export type RecordedRun = {
   readonly instance: InstanceInfo | null;
   readonly succeededAt: Date;
   readonly expiresAt: Date | null;
-  /** Why its result was not stored, so that this call resolves to `undefined`. */
+  /** Why its result was not stored, so that this call resolves to an object that throws when it is used. */
   readonly resultError?: string;
 };
 
@@ -213,7 +214,8 @@ function skip(stored: KvEntry, { forMs }: RunOnceOptions): Outcome {
   const untilMs = expiryMs(stored, forMs ?? null);
   const expiresAt = untilMs === Infinity ? null : new Date(untilMs);
   const run = { instance, succeededAt: stored.updatedAt, expiresAt };
-  return { result, skipped: { ...run, ...(resultError !== undefined && { resultError }) } };
+  if (resultError === undefined) return { result, skipped: run };
+  return { result: unstoredResult(stored.key, resultError), skipped: { ...run, resultError } };
 }
 
 function checkArguments(name: string, work: Work, options: RunOnceOptions): void {

@@ -23,5 +23,5 @@ export const FIRST_LIMITS: readonly Limit[] = [
   limit`How many watches can a client have? | ${MAX_WATCHES_PER_CONNECTION} | The next watch fails with TOO_MANY. Watch a prefix instead of each key`,
   limit`How many [partitions](partitions.md#limits) can a group have? | ${MAX_PARTITIONS} | The call fails with INVALID_ARGUMENT. Map names to partitions with \`count\` and \`nameFor()\``,
   limit`How large can a partition's checkpoint be? | ${size(MAX_CHECKPOINT_BYTES)} of JSON | Saving it fails with TOO_LARGE`,
-  limit`How large can the result of [\`runOnce\`](jobs.md#run-once) be? | ${size(MAX_RESULT_BYTES)} of JSON | The success is recorded without the result. Other callers get \`undefined\``,
+  limit`How large can the result of [\`runOnce\`](jobs.md#run-once) be? | ${size(MAX_RESULT_BYTES)} of JSON | The success is recorded without the result. Other callers get an error if they use it`,
 ];
