@@ -335,6 +335,13 @@ describe('the others', () => {
     ]);
   });
 
+  it.each([{}, { canReach: async () => true }])('are not listed if the owner can call them back: %o', async (host) => {
+    const world = await serving();
+    Object.assign(world.host, host);
+    await world.list('laptop', { hasReachedOwner: true }).clock.advance(2_000);
+    expect(world.published?.unreached).toBeUndefined();
+  });
+
   it('get no clients without a heartbeat', async () => {
     const world = Object.assign(new ElectionWorld(), { isListed: false }).list('rival', {
       state: 'active',
