@@ -18,6 +18,9 @@ accepted:
     - equivalent: Only narrows the type. Every state has the row of its metadata.
       mutants:
         - meta !== undefined → true
+    - equivalent: Only a store whose log has not begun gets here, and its state has no other row.
+      mutants:
+        - row.key[0] === replacement.key[0] → true
   libs/state-machine/src/checkpoint/raise-revisions.ts:
     - equivalent: The clock gives multiples of 500, which the step is not.
       mutants:
