@@ -243,6 +243,8 @@ export class ClientCore {
     this.queues.close();
     this.#stopFollowing();
     const deadlineMs = this.platform.clock.nowMs() + CLOSE_TIMEOUT_MS;
+    // The end of the session would overtake a write that must be sent again.
+    if (this.granter.live.length > 0) await this.sleeps.outlasts(this.requests.order.answered(), CLOSE_TIMEOUT_MS / 2);
     // A lease that is not revoked in time expires. Loop, because a grant in flight may add one meanwhile.
     while (this.granter.live.length > 0)
       await Promise.allSettled(this.granter.live.map((lease) => this.granter.revoke(lease, deadlineMs)));

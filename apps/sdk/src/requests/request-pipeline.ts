@@ -36,6 +36,7 @@ export class RequestPipeline implements RequestPort {
   servedCount = 0;
   /** Why the connected node last refused a request, unless it has served one since. */
   lastRefusal: string | undefined;
+  readonly order = new WriteOrder();
   readonly #pending = new UnansweredRequests();
   /** The requests to send, in order of ids. */
   #outbox: PendingRequest[] = [];
@@ -44,7 +45,6 @@ export class RequestPipeline implements RequestPort {
   readonly #delayed: DelayedRetries;
   readonly #followUps = new FollowUps();
   readonly #holds = new WriteHolds(() => this.#scheduleFlush());
-  readonly #order = new WriteOrder();
   #lastId = 0;
   #acknowledgedThrough = 0;
   /**
@@ -110,7 +110,7 @@ export class RequestPipeline implements RequestPort {
 
   connected(): void {
     this.#connected = true;
-    this.#order.connected();
+    this.order.connected();
     this.lastRefusal = undefined;
     this.#unavailable.end();
     this.#retryDelayed();
@@ -174,7 +174,7 @@ export class RequestPipeline implements RequestPort {
         }
         this.#delayed.succeeded();
         this.#pending.delete(pending);
-        this.#order.remove(pending);
+        this.order.remove(pending);
         pending.resolve(payload);
       } else if (pending.sent) {
         this.#refused(pending, payload);
@@ -227,7 +227,7 @@ export class RequestPipeline implements RequestPort {
     if (isOutsideWindow(pending.request)) this.#looksBeyondWindow = true;
     this.#deadlines.add(pending.deadlineMs);
     this.#large.added(pending);
-    this.#order.add(pending);
+    this.order.add(pending);
   }
 
   #cancel(pending: PendingRequest): void {
@@ -243,7 +243,7 @@ export class RequestPipeline implements RequestPort {
   }
 
   #refused(pending: PendingRequest, body: ErrorBody): void {
-    const decision = this.#order.isRefusedForOrder(body) ? 'retry' : decideOnRefusal(pending, body);
+    const decision = this.order.isRefusedForOrder(body) ? 'retry' : decideOnRefusal(pending, body);
     pending.sent = false;
     pending.lastError = body;
     switch (decision) {
@@ -253,7 +253,7 @@ export class RequestPipeline implements RequestPort {
         if (body.retry === 'onlyIfIdempotent') pending.maybeDone = true;
         if (body.code === 'UNAVAILABLE') this.#unavailable.note(body.message);
         // It may be acknowledged and get a new id, so no write can name it.
-        if (isThrottled(pending)) this.#order.remove(pending);
+        if (isThrottled(pending)) this.order.remove(pending);
         if (body.code !== 'TOO_MANY') this.#large.failed(pending);
         else if (pending.request === SERVICE_PROBE) this.#large.stopHolding();
         if (body.code === 'TOO_MANY') this.#settledThrough = Math.max(this.#settledThrough, pending.id - 1);
@@ -291,7 +291,7 @@ export class RequestPipeline implements RequestPort {
 
   #fail(pending: PendingRequest, error: unknown): void {
     this.#pending.delete(pending);
-    this.#order.remove(pending);
+    this.order.remove(pending);
     pending.reject(error);
   }
 
@@ -333,12 +333,12 @@ export class RequestPipeline implements RequestPort {
     }
     this.#looksBeyondWindow &&= isHeld !== null;
     this.#outbox = next < outbox.length ? [...kept, ...outbox.slice(next)] : kept;
-    for (const frame of buildFrames(acknowledgedThrough, ready, this.#order.toSend)) this.parts.send(frame);
+    for (const frame of buildFrames(acknowledgedThrough, ready, this.order.toSend)) this.parts.send(frame);
   };
 
   /** Marks as sent; false while it has to wait for a session or an earlier write. */
   #makeReady(pending: PendingRequest): boolean {
-    if (this.#order.mustWait(pending, this.#session)) return false;
+    if (this.order.mustWait(pending, this.#session)) return false;
     if (pending.kind === 'sessionWrite' && pending.session === null) {
       if (this.#session === null) return false;
       pending.session = this.#session;

@@ -1,5 +1,6 @@
 import type { ClientRequest } from '@latchkey/contracts';
 import { expect, it } from 'vitest';
+import { A_MOMENT_MS, ClientWorld, NODE_1, track } from '../test-support/client-world.js';
 import { refusal } from '../test-support/fake-store.js';
 import { ACQUIRE, BACKOFF_MS, GET, PipelineWorld, PUT, RELEASE, THROTTLED } from '../test-support/pipeline-world.js';
 
@@ -102,3 +103,28 @@ it.each([refusal('INVALID_ARGUMENT', { field: 'key' }), refusal('TOO_LARGE', { f
     expect(await sent(world)).toEqual(['1', '3 after 1']);
   },
 );
+
+it('says when the last write has its response', async () => {
+  const world = calling(PUT, PUT, GET);
+  const answered = [track(world.pipeline.order.answered())];
+  await world.respond(3);
+  await world.respond(2);
+  expect(answered).toMatchObject([{ state: 'pending' }]);
+  await world.respond(1);
+  answered.push(track(world.pipeline.order.answered()));
+  await world.sent();
+  expect(answered).toMatchObject([{ state: 'resolved' }, { state: 'resolved' }]);
+});
+
+it.each([
+  [1, 'resolved'],
+  [Infinity, 'rejected'],
+])('ends the session at close() after a write that is refused %d times has been %s', async (count, state) => {
+  const world = new ClientWorld();
+  const { client } = await world.connect();
+  let refusals = 0;
+  world.cluster.node(NODE_1).refuse = ({ op }) => (op === 'put' && refusals++ < count ? refusal('OVERLOADED') : null);
+  const put = track(client.kv.put('k', 'v'));
+  await world.finish(client.close(), 1_000 + A_MOMENT_MS);
+  expect([put.state, world.cluster.store.leases.size]).toEqual([state, 0]);
+});

@@ -9,6 +9,7 @@ export class WriteOrder {
   #last: PendingRequest | null = null;
   /** Whether the connected node refuses `follows`, as one of 1.0 does during an upgrade. */
   #isUnknownToNode = false;
+  #answered: PromiseWithResolvers<void> | undefined;
 
   add(pending: PendingRequest): void {
     if (!isOrderedWrite(pending.request.op)) return;
@@ -23,6 +24,12 @@ export class WriteOrder {
     if (later !== null) later.earlier = earlier;
     if (this.#last === pending) this.#last = earlier;
     pending.earlier = pending.later = null;
+    if (this.#last === null) this.#answered?.resolve();
+  }
+
+  /** Resolves once no write is unanswered. For one use, when the client closes. */
+  async answered(): Promise<void> {
+    if (this.#last !== null) await (this.#answered = Promise.withResolvers()).promise;
   }
 
   connected(): void {
