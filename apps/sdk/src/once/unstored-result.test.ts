@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { ConsoleLogger } from '@nestjs/common';
 import { isObservable } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { Latchkey } from '../index.js';
@@ -43,7 +44,10 @@ describe('a result of runOnce that was not stored', () => {
     const later = await startReplica({ providers });
     const result: object = later.get('migrated');
     expect(inspect(result)).toContain('circular reference');
-    expect([isObservable(result), 'pipe' in result, result.constructor]).toEqual([false, false, Object]);
+    using output = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    new ConsoleLogger().log(result);
+    expect(output).toHaveBeenCalledWith(expect.stringContaining('circular reference'));
+    expect([isObservable(result), 'pipe' in result]).toEqual([false, false]);
     await later.close();
     expect(migrate).toHaveBeenCalledOnce();
   });

@@ -16,6 +16,11 @@ const PROBES: ReadonlySet<string | symbol> = new Set([
 /** Other symbols are the marks of libraries. */
 const USES: ReadonlySet<symbol> = new Set([Symbol.iterator, Symbol.asyncIterator, Symbol.toPrimitive]);
 
+/** A class, because loggers list the keys of a plain object. */
+class UnstoredResult {
+  constructor(readonly resultError: string) {}
+}
+
 /**
  * Stands for a result that was not stored. It can be awaited, returned and logged, and throws at any use.
  * A rejection would stop each later start of a program that ignores the result, and `undefined` would pass for the result.
@@ -28,12 +33,9 @@ export function unstoredResult(key: string, resultError: string): object {
     );
   };
   const isUse = (name: string | symbol): boolean => (typeof name === 'symbol' ? USES.has(name) : !PROBES.has(name));
-  return new Proxy(
-    { resultError },
-    {
-      get: (target, name) => (isUse(name) ? refuse() : Reflect.get(target, name)),
-      has: (target, name) => (isUse(name) ? refuse() : name in target),
-      ownKeys: refuse,
-    },
-  );
+  return new Proxy(new UnstoredResult(resultError), {
+    get: (target, name) => (isUse(name) ? refuse() : Reflect.get(target, name)),
+    has: (target, name) => (isUse(name) ? refuse() : name in target),
+    ownKeys: refuse,
+  });
 }
