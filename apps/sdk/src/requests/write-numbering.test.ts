@@ -262,6 +262,16 @@ it('counts waiting last words among the requests that may be pending', () => {
 });
 
 describe('a node', () => {
+  it('is not left for the refusals of the node before it', async () => {
+    const world = new PipelineWorld();
+    world.call(PUT);
+    await world.respond(1, 'UNAVAILABLE');
+    await world.sent(UNAVAILABLE_FAILOVER_MS);
+    await world.reconnect();
+    await world.respond(1, 'UNAVAILABLE');
+    expect(world.nodeUseless).not.toHaveBeenCalled();
+  });
+
   it.each<[string, ErrorBody['code'], number, (world: PipelineWorld) => unknown, number]>([
     ['nothing', 'UNAVAILABLE', UNAVAILABLE_FAILOVER_MS, () => undefined, 1],
     ['nothing', 'UNAVAILABLE', UNAVAILABLE_FAILOVER_MS - 1, () => undefined, 0],

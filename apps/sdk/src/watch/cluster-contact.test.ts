@@ -92,19 +92,23 @@ describe('the contact with the cluster', () => {
 });
 
 describe('a confirmation', () => {
-  it('has the time of its request, which is shared for three seconds', async () => {
-    const { clock, requests, contact } = await followed();
-    const confirming = (contact.onConfirming = vi.fn<() => void>());
-    const times = [contact.confirm()];
-    for (const ms of [PROOF_INTERVAL_MS - 1, 1]) {
-      await clock.advance(ms);
-      times.push(contact.confirm());
-    }
-    await clock.advance(1_000);
-    await requests.respond('leaseInfo', refused('LEASE_NOT_FOUND'));
-    await requests.respond('leaseInfo');
-    expect([await Promise.all(times), confirming.mock.calls.length]).toEqual([[1_000, 1_000, 4_000], 2]);
-  });
+  it.each([true, false])(
+    'has the time of its request, which is shared for three seconds; followed: %s',
+    async (isFollowed) => {
+      const { clock, requests, contact, unfollow } = await followed();
+      if (!isFollowed) unfollow();
+      const confirming = (contact.onConfirming = vi.fn<() => void>());
+      const times = [contact.confirm()];
+      for (const ms of [PROOF_INTERVAL_MS - 1, 1]) {
+        await clock.advance(ms);
+        times.push(contact.confirm());
+      }
+      await clock.advance(1_000);
+      await requests.respond('leaseInfo', refused('LEASE_NOT_FOUND'));
+      await requests.respond('leaseInfo');
+      expect([await Promise.all(times), confirming.mock.calls.length]).toEqual([[1_000, 1_000, 4_000], 2]);
+    },
+  );
 
   it('is asked for every three seconds, for the renewal that goes with it, while there is a leader', async () => {
     const { clock, contact, unfollow } = await followed();

@@ -246,6 +246,14 @@ describe('a large message', () => {
     ]);
   });
 
+  it('reaches a sink that prepares nothing', async () => {
+    const world = new SteppedHub();
+    const client = world.open({}, Object.assign(new Client(), { prepare: undefined }));
+    world.write('a', HALF_MIB);
+    await world.settle();
+    expect(client.seen).toEqual([2]);
+  });
+
   it('does not reach a watch that is revoked while it is prepared', async () => {
     const world = new SteppedHub();
     const client = world.open();

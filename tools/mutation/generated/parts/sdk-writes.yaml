@@ -59,3 +59,7 @@ accepted:
     - equivalent: An equal time is replaced by itself.
       mutants:
         - dueMs < earliestMs → dueMs <= earliestMs
+  apps/sdk/src/requests/write-order.ts:
+    - equivalent: Nothing is sent before a connection, which resets it.
+      mutants:
+        - false → true

@@ -16,6 +16,9 @@ tests:
   - libs/state-machine/src/locks/queue-reader
 accepted:
   libs/state-machine/src/apply/exactly-once.ts:
+    - speed: It spares a lookup. The sequence 0 counts as acknowledged.
+      mutants:
+        - follows !== 0 → true
     - speed: Only avoids a generator or a loop for an entry that needs none.
       mutants:
         - 'context.pace !== UNPACED → true'
