@@ -2,7 +2,7 @@
 import type { ConfigClient } from '@latchkey/sdk';
 import { describe, expect, it } from 'vitest';
 import type { z } from 'zod';
-import { Fleet, gate, Limits } from './fleet.js';
+import { finish, Fleet, gate, Limits } from './fleet.js';
 import { slowLinks } from './slow-links.js';
 
 type Write = (config: ConfigClient, key: string) => Promise<unknown>;
@@ -55,6 +55,34 @@ describe.each([1, 3])('in a cluster of %i', (nodes) => {
     await fleet.add({ layers: LAYERS, validate: Limits.refine(({ k0, k1 }) => !(k0 && k1), 'too many') });
     const writes = (await writers(fleet, 6)).map((config, at) => set(config, `k${at}`));
     expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([5, ['current']]);
+  });
+
+  it('a burst leaves the reader time to refuse each invalid write', async () => {
+    const fleet = await Fleet.start({ nodes });
+    // The validator takes 10 ms for each value, one after the other.
+    const waiting: (() => void)[] = [];
+    let isSlow = false;
+    const validate = Limits.refine(async (value) => {
+      if (isSlow) await new Promise<void>((resolve) => waiting.push(resolve));
+      return Object.keys(value).every((key) => !key.endsWith('9'));
+    }, 'too many');
+    await fleet.add({ layers: LAYERS, validate });
+    const configs = await writers(fleet, 1);
+    isSlow = true;
+    const writes = configs.flatMap((config) => Array.from({ length: 120 }, (_, at) => set(config, `k${at}`)));
+    await finish(Promise.allSettled(writes), () => (waiting.shift()?.(), fleet.pass(10)));
+    isSlow = false;
+    for (const resume of waiting) resume();
+    expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([108, ['current']]);
+  });
+
+  it('a silent instance does not make many writes wait for each other', async () => {
+    const fleet = await Fleet.start({ nodes });
+    const silent = Limits.refine(async (value) => Object.keys(value).length === 1 || gate().passed);
+    await fleet.add({ layers: LAYERS, validate: silent });
+    const config = (await fleet.connectTo('n1')).config('app');
+    const writes = Array.from({ length: 60 }, (_, at) => config.set('limits/k', at));
+    expect(await storedCount(fleet, writes)).toBe(60);
   });
 
   it('a silent instance does not let two writes pass each other', async () => {

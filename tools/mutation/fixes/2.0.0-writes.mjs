@@ -94,4 +94,13 @@ export const FIXES_2_0_WRITES = [
     tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=unless it is forced'],
     undoes: { release: '2.0.0', fix: 'A promotion by hand' },
   },
+  {
+    id: 'burst-is-checked-at-once',
+    breaks: 'a burst of writes leaves the readers no time to refuse an invalid one',
+    file: 'libs/node-service/src/config/write-check/check-slots.ts',
+    find: 'queue.runningCount < MAX_CHECKS',
+    replace: 'true',
+    tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=a burst'],
+    undoes: { release: '2.0.0', fix: 'asks the running readers first' },
+  },
 ];

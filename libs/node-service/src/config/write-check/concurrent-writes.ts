@@ -99,8 +99,10 @@ const replaces = (own: Layers, other: Layers): boolean =>
   [...other].every(([prefix, values]) => [...values.keys()].every((name) => own.get(prefix)?.has(name) === true));
 
 function merged(all: readonly Layers[]): Layers {
-  const layers = new Map<string, ReadonlyMap<string, Uint8Array | null>>();
-  for (const [prefix, values] of all.flatMap((each) => [...each]))
-    layers.set(prefix, new Map([...(layers.get(prefix) ?? []), ...values]));
+  const layers = new Map<string, Map<string, Uint8Array | null>>();
+  for (const [prefix, values] of all.flatMap((each) => [...each])) {
+    const layer = layers.getOrInsertComputed(prefix, () => new Map());
+    for (const [name, value] of values) layer.set(name, value);
+  }
   return layers;
 }

@@ -1,13 +1,6 @@
 import { MAX_WRITE_WAIT_MS, type ConfigNote } from '@latchkey/contracts';
 import { schedulerOf } from '@latchkey/scheduler';
-import {
-  audienceFor,
-  isChangeCommand,
-  namesOf,
-  type Command,
-  type CommandOrigin,
-  type Reader,
-} from '@latchkey/state-machine';
+import { audienceFor, namesOf, type Command, type CommandOrigin, type Reader } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
 import { lastInstanceOf } from '../../wire/wire-instance.js';
 import { shownReason } from '../readers/shown-reason.js';
@@ -16,9 +9,11 @@ import { wireError, type WireError } from '../../wire/wire-error.js';
 import { skippedCheckOf, undoneRevisionOf } from '../settings/config-command.js';
 import { warningAbout } from '../settings/warning-text.js';
 import { alteredValues } from './altered-values.js';
+import { CheckSlots } from './check-slots.js';
 import type { ConcurrentWrites } from './concurrent-writes.js';
 import { hiddenWrites } from './hidden-writes.js';
 import { intendedWrites, maySetOrDelete, type Layers } from './intended-writes.js';
+import { jointGroups, partsOf } from './joint-writes.js';
 import { firstRejection, pollReaders, type PollParts, type Reply } from './poll-readers.js';
 import { viewsOf } from './reader-kinds.js';
 import { paddedKeys, slippedKeys, slippedNamespace } from './slipped-keys.js';
@@ -35,7 +30,8 @@ type Refusals = readonly (WireError | null)[];
 type Terms = {
   readonly proposal: object;
   readonly may: Guard['may'];
-  readonly deadlineMs: number;
+  /** How long the readers have, once it is the write's turn. */
+  readonly waitMs: number;
   readonly isAsked: boolean;
   /** Its own check also refuses every unused key. */
   readonly isStrict?: boolean;
@@ -45,6 +41,8 @@ type Terms = {
   /** The start of its roll-out was judged in full. Only the readers may have changed their minds. */
   readonly isPromotion?: boolean;
 };
+
+type SharedTerms = Pick<Terms, 'proposal' | 'may' | 'waitMs'>;
 
 /** The error of a write that `force` would let through. */
 export function refusalOf(warnings: readonly ConfigNote[]): WireError {
@@ -58,7 +56,11 @@ export function refusalOf(warnings: readonly ConfigNote[]): WireError {
  * reader would see, or whose text has been altered. Silence is no objection.
  */
 export class WriteCheck {
-  constructor(private readonly parts: Parts) {}
+  private readonly slots: CheckSlots;
+
+  constructor(private readonly parts: Parts) {
+    this.slots = new CheckSlots(parts.clock);
+  }
 
   /**
    * Gives the refusal of each command, or null. Synchronous if nobody reads what they write. Call it after a read barrier.
@@ -88,35 +90,38 @@ export class WriteCheck {
     may: Guard['may'],
     proposal: object,
   ): Promise<Refusals> {
-    const { reader, clock } = this.parts;
     const all = commands.filter((each) => each !== null);
-    const deadlineMs = clock.nowMs() + Math.min(...all.map(waitOf));
-    // A burst of writes costs the readers one question, if all is well.
-    if (all.length > 1 && all.every(isPlainWrite)) {
-      const joint = intendedWrites(reader, all);
-      const parts = all.map((each) => intendedWrites(reader, [each]));
-      const terms = { proposal, may, deadlineMs, isAsked: false, mayBeHidden: true };
-      if (sizeOf(joint) === parts.reduce((sum, each) => sum + sizeOf(each), 0) && !(await this.judge(joint, terms)))
-        return Promise.all(
-          commands.map(
-            async (each) => each && this.judgeEffect(intendedWrites(reader, [each]), { may, ...roleOf(each) }),
-          ),
-        );
-    }
+    const shared = { proposal, may, waitMs: Math.min(...all.map(waitOf)) };
+    const refusals = (await this.judgeGroups(jointGroups(this.parts.reader, all), shared)).values();
+    return commands.map((each) => each && (refusals.next().value ?? null));
+  }
+
+  private async judgeGroups(groups: readonly (readonly Command[])[], shared: SharedTerms): Promise<Refusals> {
+    return (await Promise.all(groups.map((group) => this.judgeGroup(group, shared)))).flat();
+  }
+
+  /** A burst of writes costs the readers one question, if all is well. Otherwise its parts are judged, to find those at fault. */
+  private async judgeGroup(group: readonly Command[], shared: SharedTerms): Promise<Refusals> {
+    const { reader } = this.parts;
+    const [[first, second], layers] = [group, intendedWrites(reader, group)];
+    if (first !== undefined && second === undefined) return [await this.judge(layers, { ...shared, ...roleOf(first) })];
+    if (await this.judge(layers, { ...shared, isAsked: false, mayBeHidden: true }))
+      return this.judgeGroups(partsOf(group), shared);
     return Promise.all(
-      commands.map(
-        async (each) =>
-          each && this.judge(intendedWrites(reader, [each]), { proposal, may, deadlineMs, ...roleOf(each) }),
-      ),
+      group.map((each) => this.judgeEffect(intendedWrites(reader, [each]), { ...shared, ...roleOf(each) })),
     );
   }
 
-  private async judge(
+  private judge(layers: Layers, terms: Terms): Promise<WireError | null> {
+    return this.slots.run([...layers.keys()].join(), (onSilence) => this.judgeNow(layers, terms, onSilence));
+  }
+
+  private async judgeNow(
     layers: Layers,
     {
       proposal,
       may,
-      deadlineMs,
+      waitMs,
       isAsked,
       isStrict = false,
       isSync = false,
@@ -124,6 +129,7 @@ export class WriteCheck {
       mayBeHidden = false,
       undoneRevision = 0,
     }: Terms,
+    onSilence: () => void,
   ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
     // Nobody has typed a value that comes from the history.
@@ -132,7 +138,9 @@ export class WriteCheck {
     const hidden = mayBeHidden || isPromotion ? null : await this.judgeEffect(layers, { may, undoneRevision, isSync });
     if (hidden !== null || isStrict) return hidden;
     const turn = this.parts.concurrent.turnOf(proposal, layers, this.viewsOf(layers));
+    const deadlineMs = clock.nowMs() + waitMs;
     const poll = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
+    if (clock.nowMs() >= deadlineMs) onSilence();
     if (poll.rejection !== null) return isAsked ? null : refusalOf(this.rejectionBy(poll.rejection, layers, may));
     const slips = isPromotion
       ? []
@@ -183,18 +191,13 @@ export class WriteCheck {
 const waitOf = (command: Command): number =>
   Math.min(MAX_WRITE_WAIT_MS, command.type === 'syncCommit' ? (command.checkTimeoutMs ?? Infinity) : Infinity);
 
-const isPlainWrite = (command: Command): boolean =>
-  isChangeCommand(command) ? command.type === 'configChange' : command.type !== 'rolloutEnd';
-
-const sizeOf = (layers: Layers): number => [...layers.values()].reduce((sum, { size }) => sum + size, 0);
-
 /** A plan stores nothing, but that of a folder says whether its sync would be refused. */
 const isChecked = (command: Command): boolean =>
   maySetOrDelete(command) &&
   skippedCheckOf(command) === undefined &&
   !(command.type === 'checkStart' && command.isPlan);
 
-function roleOf(command: Command): Omit<Terms, 'proposal' | 'may' | 'deadlineMs'> {
+function roleOf(command: Command): Omit<Terms, keyof SharedTerms> {
   const isSync = command.type === 'syncStep' || command.type === 'syncCommit' || command.type === 'syncPlan';
   return {
     isAsked: 'plan' in command || ('rollout' in command && command.rollout !== null),
