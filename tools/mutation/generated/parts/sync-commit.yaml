@@ -27,6 +27,3 @@ accepted:
       mutants:
         - reader.revision > compared.revision → true
         - reader.revision > compared.revision → reader.revision >= compared.revision
-    - equivalent: Only narrows the type. A key with a history has a version.
-      mutants:
-        - reader.configHistory.versions(key).at(-1)?.modRevision → reader.configHistory.versions(key).at(-1).modRevision
