@@ -105,7 +105,7 @@ export const FIXES_2_0_JOBS = [
     file: 'apps/sdk/src/once/run-once.ts',
     find: 'result: unstoredResult(stored.key, resultError)',
     replace: 'result',
-    tests: ['apps/sdk/src/once/unstored-result.test.ts'],
+    tests: ['apps/sdk/src/nest/unstored-result.test.ts'],
     undoes: { release: '2.0.0', fix: 'took `undefined` for a result' },
   },
   {

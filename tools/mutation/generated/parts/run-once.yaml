@@ -2,6 +2,7 @@ sources:
   - apps/sdk/src/once/
 tests:
   - apps/sdk/src/once/
+  - apps/sdk/src/nest/unstored-result
 accepted:
   apps/sdk/src/once/expired-records.ts:
     - equivalent: Only narrows the type. A page that has more after it is not empty.

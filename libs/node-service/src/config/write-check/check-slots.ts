@@ -28,8 +28,8 @@ export class CheckSlots {
     const { promise: released, resolve: release } = Promise.withResolvers<void>();
     const timer = queue.hasSilentReader ? this.clock.setTimer(MAX_SLOT_MS, release) : null;
     void released.then(() => {
-      const next = queue.waiting.shift();
-      if (next !== undefined) next();
+      const admit = queue.waiting.shift();
+      if (admit !== undefined) admit();
       else if ((queue.runningCount -= 1) === 0) this.queues.delete(namespace);
     });
     try {

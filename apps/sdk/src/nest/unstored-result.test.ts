@@ -3,7 +3,7 @@ import { ConsoleLogger } from '@nestjs/common';
 import { isObservable } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 import { Latchkey } from '../index.js';
-import { cluster, startReplica, useReplicas } from '../nest/test-support/replicas.js';
+import { cluster, startReplica, useReplicas } from './test-support/replicas.js';
 
 useReplicas();
 
