@@ -3,7 +3,7 @@ import type { PendingRequest } from './pending-request.js';
 
 /**
  * Keeps a client's writes in order without waiting for their responses. Each names the unanswered write before it, and
- * the cluster refuses it until that one has an outcome (docs/reference/consistency.md#writes).
+ * the cluster refuses it until that one has an outcome (decision 54).
  */
 export class WriteOrder {
   #last: PendingRequest | null = null;
