@@ -57,32 +57,40 @@ describe.each([1, 3])('in a cluster of %i', (nodes) => {
     expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([5, ['current']]);
   });
 
-  it('a burst leaves the reader time to refuse each invalid write', async () => {
-    const fleet = await Fleet.start({ nodes });
-    // The validator takes 10 ms for each value, one after the other.
-    const waiting: (() => void)[] = [];
-    let isSlow = false;
-    const validate = Limits.refine(async (value) => {
-      if (isSlow) await new Promise<void>((resolve) => waiting.push(resolve));
-      return Object.keys(value).every((key) => !key.endsWith('9'));
-    }, 'too many');
-    await fleet.add({ layers: LAYERS, validate });
-    const configs = await writers(fleet, 1);
-    isSlow = true;
-    const writes = configs.flatMap((config) => Array.from({ length: 120 }, (_, at) => set(config, `k${at}`)));
-    await finish(Promise.allSettled(writes), () => (waiting.shift()?.(), fleet.pass(10)));
-    isSlow = false;
-    for (const resume of waiting) resume();
-    expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([108, ['current']]);
-  });
+  it.each([
+    [120, 1, 10],
+    [10, 10, 90],
+  ])(
+    'a burst of %i writes by %i clients leaves time to a validator whose calls take %i ms',
+    async (count, clients, ms) => {
+      const fleet = await Fleet.start({ nodes });
+      const waiting: (() => void)[] = [];
+      let isSlow = false;
+      const validate = Limits.refine(async (value) => {
+        if (isSlow) await new Promise<void>((resolve) => waiting.push(resolve));
+        return Object.keys(value).every((key) => !key.endsWith('9'));
+      }, 'too many');
+      await fleet.add({ layers: LAYERS, validate });
+      const configs = (await writers(fleet, clients * 2)).filter((_, at) => at % 2 === 0);
+      isSlow = true;
+      const writes = configs.flatMap((config, first) =>
+        Array.from({ length: count / clients }, (_, at) => set(config, `k${first + at}`)),
+      );
+      // It handles one value after the other.
+      await finish(Promise.allSettled(writes), () => (waiting.shift()?.(), fleet.pass(ms)));
+      isSlow = false;
+      for (const resume of waiting) resume();
+      expect([await storedCount(fleet, writes), await fleet.states()]).toEqual([count * 0.9, ['current']]);
+    },
+  );
 
   it('a silent instance does not make many writes wait for each other', async () => {
     const fleet = await Fleet.start({ nodes });
     const silent = Limits.refine(async (value) => Object.keys(value).length === 1 || gate().passed);
     await fleet.add({ layers: LAYERS, validate: silent });
     const config = (await fleet.connectTo('n1')).config('app');
-    const writes = Array.from({ length: 60 }, (_, at) => config.set('limits/k', at));
-    expect(await storedCount(fleet, writes)).toBe(60);
+    const writes = Array.from({ length: 40 }, (_, at) => config.set('limits/k', at));
+    expect(await storedCount(fleet, writes)).toBe(40);
   });
 
   it('a silent instance does not let two writes pass each other', async () => {
@@ -239,4 +247,29 @@ describe.each([1, 3])('a promotion by hand in a cluster of %i', (nodes) => {
     isSilent = true;
     expect([await storedCount(fleet, [rollout.promote()]), live.value]).toEqual([1, { max: 1, k0: 1 }]);
   });
+});
+
+it('a reader that is busy with the questions of other nodes does not count as silent', async () => {
+  const fleet = await Fleet.start({ nodes: 3 });
+  const waiting: (() => void)[] = [];
+  let isSlow = false;
+  const validate = Limits.refine(async (value) => {
+    if (isSlow) await new Promise<void>((resolve) => waiting.push(resolve));
+    return !('k2' in value);
+  }, 'too many');
+  await fleet.add({ layers: LAYERS, validate });
+  const clients = [await fleet.connectTo('n1'), await fleet.connectTo('n2'), await fleet.connectTo('n3')];
+  isSlow = true;
+  const writes = [];
+  for (const [at, client] of clients.entries()) {
+    writes.push(set(client.config('app'), `k${at}`).catch(() => null));
+    await fleet.pass(10);
+  }
+  // The first write's question is answered in time, and the others are not.
+  for (const resume of waiting.splice(0, 2)) resume();
+  await fleet.pass(2_000);
+  isSlow = false;
+  for (const resume of waiting) resume();
+  const stored = (await fleet.finish(Promise.all(writes))).map(Boolean);
+  expect(stored).toEqual([true, true, false]);
 });

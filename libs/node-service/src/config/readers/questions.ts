@@ -11,6 +11,8 @@ const FIRST_ID = 2 ** 48;
 export const isQuestionId = (id: number): boolean => id >= FIRST_ID;
 
 export type Answer = Omit<RequestOf<'rolloutReport'>, 'lease'>;
+/** `busy`: the reader had no time for this question, but has answered another meanwhile. */
+export type Outcome = Answer | 'busy' | null;
 /** `candidate` has names that start with their namespace. */
 export type Question = { readonly id: number; readonly readerId: number; readonly candidate: Candidate };
 
@@ -21,8 +23,10 @@ type Notice = {
   /** The questions of a round whose sessions have no connection to the sender. */
   readonly absent?: readonly number[];
   readonly answer?: Answer;
+  /** A question whose reader has just answered another. */
+  readonly busy?: number;
 };
-type Open = { readonly settle: (answer: Answer | null) => void; readonly mayHold: Set<NodeId> | null };
+type Open = { readonly settle: (answer: Outcome) => void; readonly mayHold: Set<NodeId> | null; isBusy: boolean };
 
 type Parts = {
   readonly nodeId: NodeId;
@@ -53,21 +57,24 @@ export class Questions {
     readers: readonly Reader[],
     candidate: Candidate,
     { deadlineMs, waitsForAbsent }: { readonly deadlineMs: number; readonly waitsForAbsent: boolean },
-  ): readonly Promise<Answer | null>[] {
+  ): readonly Promise<Outcome>[] {
     const { clock, random, nodeId, connectedPeers } = this.parts;
     const nodes = [...connectedPeers(), nodeId];
     const firstId = FIRST_ID + Buffer.from(random.bytes(6)).readUIntBE(0, 6);
     const asked = readers.map(({ leaseId, readerId }, at) => ({ id: firstId + at, leaseId, readerId }));
     const answers = asked.map(
       ({ id }) =>
-        new Promise<Answer | null>((resolve) => {
-          const timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), () => settle(null));
-          const settle = (answer: Answer | null): void => {
+        new Promise<Outcome>((resolve) => {
+          const timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), () =>
+            settle(open.isBusy ? 'busy' : null),
+          );
+          const settle = (answer: Outcome): void => {
             timer.cancel();
             this.open.delete(id);
             resolve(answer);
           };
-          this.open.set(id, { settle, mayHold: waitsForAbsent ? null : new Set(nodes) });
+          const open: Open = { settle, mayHold: waitsForAbsent ? null : new Set(nodes), isBusy: false };
+          this.open.set(id, open);
         }),
     );
     const changes = Array.from(
@@ -85,7 +92,10 @@ export class Questions {
   answered(leaseId: LeaseId, answer: Answer): void {
     const question = this.held.get(leaseId)?.get(answer.id);
     this.drop(leaseId, answer.id);
-    if (question !== undefined) this.send(question.asker, { answer });
+    if (question === undefined) return;
+    this.send(question.asker, { answer });
+    for (const { id, readerId, asker } of this.held.get(leaseId)?.values() ?? [])
+      if (readerId === question.readerId) this.send(asker, { busy: id });
   }
 
   private send(to: NodeId, notice: Notice): void {
@@ -93,9 +103,11 @@ export class Questions {
     else this.parts.peers.notify(to, notice);
   }
 
-  private receive(from: NodeId, { ask, absent = [], answer }: Notice): void {
+  private receive(from: NodeId, { ask, absent = [], answer, busy = 0 }: Notice): void {
     if (ask !== undefined) this.hold(from, ask);
     if (answer !== undefined) this.open.get(answer.id)?.settle(answer);
+    const delayed = this.open.get(busy);
+    if (delayed !== undefined) delayed.isBusy = true;
     for (const id of absent) {
       const open = this.open.get(id);
       if (open?.mayHold?.delete(from) === true && open.mayHold.size === 0) open.settle(null);

@@ -1,12 +1,17 @@
 import { MAX_WRITE_WAIT_MS } from '@latchkey/contracts';
 import type { Clock } from '@latchkey/replica';
 import { namesOf, type Reader } from '@latchkey/state-machine';
+import { tooManyChecks } from './check-queue.js';
 import type { Layers } from './intended-writes.js';
 import { byPlace, type Entry, type WriteOrder } from './write-order.js';
 
+/** In base64, a question must fit into a message between nodes. A reader that does not get it would count as silent. */
+const MAX_QUESTION_BYTES = 2.5 * 1024 * 1024;
+const BYTES_PER_KEY = 16;
+
 /** One write's knowledge of the others, while it is checked. */
 export type Turn = {
-  /** The write, laid over the earlier ones that readers may not have yet. */
+  /** The write, laid over the earlier ones that readers may not have yet. @throws WireError if they are too large together */
   readonly withOthers: () => Layers;
   /**
    * Takes the write's place among those of all nodes, and gives the objection to it, or null.
@@ -99,10 +104,14 @@ const replaces = (own: Layers, other: Layers): boolean =>
   [...other].every(([prefix, values]) => [...values.keys()].every((name) => own.get(prefix)?.has(name) === true));
 
 function merged(all: readonly Layers[]): Layers {
+  let byteCount = 0;
   const layers = new Map<string, Map<string, Uint8Array | null>>();
   for (const [prefix, values] of all.flatMap((each) => [...each])) {
     const layer = layers.getOrInsertComputed(prefix, () => new Map());
     for (const [name, value] of values) layer.set(name, value);
   }
+  for (const [prefix, layer] of layers)
+    for (const [name, value] of layer) byteCount += BYTES_PER_KEY + prefix.length + name.length + (value?.length ?? 0);
+  if (byteCount > MAX_QUESTION_BYTES) throw tooManyChecks();
   return layers;
 }

@@ -4,8 +4,9 @@ import { schedulerOf } from '@latchkey/scheduler';
 import { CONFIG_PREFIX, namesOf, type Candidate, type Reader, type StateReader } from '@latchkey/state-machine';
 import { rejectsPresent } from '../readers/reader-status.js';
 import type { ReturningReaders } from '../readers/returning-readers.js';
+import { tooManyChecks } from './check-queue.js';
 import type { Layers } from './intended-writes.js';
-import type { Answer, Questions } from '../readers/questions.js';
+import type { Answer, Outcome, Questions } from '../readers/questions.js';
 import { kindsOf, type Kind } from './reader-kinds.js';
 
 export const INSTANCES_PER_KIND = 5;
@@ -31,17 +32,22 @@ export type Poll = {
   readonly unknown: readonly Reader[];
 };
 
-/** Asks a few instances of each kind of reader. It ends at the first rejection, and at the deadline at the latest. */
+/**
+ * Asks a few instances of each kind of reader. It ends at the first rejection, and at the deadline at the latest.
+ * @throws WireError if other writes have left a kind no time to answer
+ */
 export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: number): Promise<Poll> {
   const { reader: state, clock, questions, returning } = parts;
   const scheduler = schedulerOf(clock);
   const [asked, heard, accepted] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const busy = new Set<string>();
   const accepting: Reply[] = [];
   const found: { rejection: Reply | null } = { rejection: null };
   let [pendingCount, wake] = [0, (): void => undefined];
   const terms = { deadlineMs, waitsForAbsent: returning.areReconnecting() };
-  const hear = async (kind: Kind, reader: Reader, answer: Answer | null): Promise<void> => {
+  const hear = async (kind: Kind, reader: Reader, answer: Outcome): Promise<void> => {
     if (answer === null) return;
+    if (answer === 'busy') return void busy.add(kind.id);
     heard.add(kind.id);
     if (answer.verdict !== 'rejected') {
       accepted.add(kind.id);
@@ -84,6 +90,7 @@ export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: 
   }
   // The open questions end at the deadline.
   if (pendingCount > 0 && found.rejection === null) await new Promise<void>((resolve) => (wake = resolve));
+  if (found.rejection === null && !busy.isSubsetOf(heard)) throw tooManyChecks();
   const unknown = kinds.flatMap(({ id, instances }) => (accepted.has(id) ? [] : (instances[0]?.[0] ?? [])));
   return { ...found, accepting, unknown };
 }
@@ -100,6 +107,7 @@ export async function firstRejection(
   const { promise, resolve } = Promise.withResolvers<Reply>();
   const hearing = readers.map(async (reader, at) => {
     const answer = await answers[at];
+    if (answer === 'busy') throw tooManyChecks();
     if (answer?.verdict === 'rejected' && (await hasSay(parts, reader, terms))) resolve({ reader, answer });
   });
   return Promise.race([promise, Promise.all(hearing).then(() => null)]);
@@ -112,7 +120,9 @@ async function hasSay(
   terms: Parameters<Questions['ask']>[2],
 ): Promise<boolean> {
   const control = await questions.ask([reader], new Map(), terms)[0];
-  return control ? control.verdict !== 'rejected' : !(await schedulerOf(clock).share(rejectsPresent(state, reader)));
+  return control && control !== 'busy'
+    ? control.verdict !== 'rejected'
+    : !(await schedulerOf(clock).share(rejectsPresent(state, reader)));
 }
 
 const leaseOf = (readers: readonly Reader[]): string => readers[0]?.leaseId ?? '';

@@ -9,7 +9,7 @@ import { wireError, type WireError } from '../../wire/wire-error.js';
 import { skippedCheckOf, undoneRevisionOf } from '../settings/config-command.js';
 import { warningAbout } from '../settings/warning-text.js';
 import { alteredValues } from './altered-values.js';
-import { CheckSlots } from './check-slots.js';
+import { CheckQueue } from './check-queue.js';
 import type { ConcurrentWrites } from './concurrent-writes.js';
 import { hiddenWrites } from './hidden-writes.js';
 import { intendedWrites, maySetOrDelete, type Layers } from './intended-writes.js';
@@ -56,10 +56,10 @@ export function refusalOf(warnings: readonly ConfigNote[]): WireError {
  * reader would see, or whose text has been altered. Silence is no objection.
  */
 export class WriteCheck {
-  private readonly slots: CheckSlots;
+  private readonly queue: CheckQueue;
 
   constructor(private readonly parts: Parts) {
-    this.slots = new CheckSlots(parts.clock);
+    this.queue = new CheckQueue(parts.clock);
   }
 
   /**
@@ -97,7 +97,10 @@ export class WriteCheck {
   }
 
   private async judgeGroups(groups: readonly (readonly Command[])[], shared: SharedTerms): Promise<Refusals> {
-    return (await Promise.all(groups.map((group) => this.judgeGroup(group, shared)))).flat();
+    const judging = groups.map((group) => this.judgeGroup(group, shared));
+    // A failure ends the proposal. A write that got its turn after that would count as unstored for good.
+    await Promise.allSettled(judging);
+    return (await Promise.all(judging)).flat();
   }
 
   /** A burst of writes costs the readers one question, if all is well. Otherwise its parts are judged, to find those at fault. */
@@ -113,7 +116,7 @@ export class WriteCheck {
   }
 
   private judge(layers: Layers, terms: Terms): Promise<WireError | null> {
-    return this.slots.run([...layers.keys()].join(), (onSilence) => this.judgeNow(layers, terms, onSilence));
+    return this.queue.run([...layers.keys()].join(), (onPolled) => this.judgeNow(layers, terms, onPolled));
   }
 
   private async judgeNow(
@@ -129,7 +132,7 @@ export class WriteCheck {
       mayBeHidden = false,
       undoneRevision = 0,
     }: Terms,
-    onSilence: () => void,
+    onPolled: (wasSilent: boolean) => void,
   ): Promise<WireError | null> {
     const { reader, clock } = this.parts;
     // Nobody has typed a value that comes from the history.
@@ -140,7 +143,7 @@ export class WriteCheck {
     const turn = this.parts.concurrent.turnOf(proposal, layers, this.viewsOf(layers));
     const deadlineMs = clock.nowMs() + waitMs;
     const poll = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
-    if (clock.nowMs() >= deadlineMs) onSilence();
+    onPolled(clock.nowMs() >= deadlineMs);
     if (poll.rejection !== null) return isAsked ? null : refusalOf(this.rejectionBy(poll.rejection, layers, may));
     const slips = isPromotion
       ? []

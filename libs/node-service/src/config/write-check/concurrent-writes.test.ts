@@ -1,0 +1,24 @@
+import { nodeId } from '@latchkey/raft';
+import type { Reader } from '@latchkey/state-machine';
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../../../../test/support/virtual-clock.js';
+import { ConcurrentWrites } from './concurrent-writes.js';
+import { WriteOrder } from './write-order.js';
+
+const APP = 'config/app/';
+const VIEW: Reader = Object({ prefixes: [APP], path: '', isLayered: false });
+
+it('refuses a write that is too large to ask about with the unstored ones, until these have ended', async () => {
+  const [clock, self] = [new VirtualClock(), nodeId('n1')];
+  const peers = Object({ onNotice: () => undefined, onAnnounced: () => undefined, of: () => null });
+  const parts = { nodeId: self, clock, peers, connectedPeers: () => [], leaderId: () => self };
+  const writes = new ConcurrentWrites(new WriteOrder({ ...parts, readBarrier: async () => undefined }), clock);
+  const proposal = {};
+  const turnOf = (name: string) =>
+    writes.turnOf(proposal, new Map([[APP, new Map([[name, new Uint8Array(1024 * 1024)]])]]), [VIEW]);
+  for (const name of ['a', 'b']) expect(await turnOf(name).decide(async () => null)).toBeNull();
+
+  expect(turnOf('c').withOthers).toThrow('nothing was written, retry later');
+  writes.ended(proposal);
+  expect([...(turnOf('c').withOthers().get(APP)?.keys() ?? [])]).toEqual(['c']);
+});
