@@ -54,6 +54,7 @@ export function samplesOf(scene: Scene, { id }: Call): Readonly<Record<string, r
     // The scene's node has no standbys.
     process: [{ value: 'other', isRefusedAsInvalid: true }],
     'sealed signsInAgain': plain(true),
+    follows: plain(1),
     source: plain('shop'),
     takeOver: [{ value: 'shop', beside: { source: 'platform' } }],
     'replace strict': [{ value: true, needs: alsoRead }],
