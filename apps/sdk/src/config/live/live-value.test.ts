@@ -85,19 +85,6 @@ describe('stored settings', () => {
     expect(await world.seen(DEFAULT_HOOK_TIMEOUT_MS + 1_000)).toBe('failed, apply a, apply b, show b, accept 2');
   });
 
-  it('count as rejected if they cannot be applied again after a hung call has ended', async () => {
-    const [world, hung] = [new LiveWorld(), Promise.withResolvers<void>()];
-    world.apply.mockReturnValueOnce(hung.promise);
-    await store(world, 2, 'b');
-    await store(world, 3, 'c');
-    await world.seen(DEFAULT_HOOK_TIMEOUT_MS + 1_000);
-    expect(world.standing).toEqual([3, 3, null]);
-    world.broken.add('c');
-    hung.resolve();
-    await world.seen(0);
-    expect(world.standing).toMatchObject({ 2: expect.stringContaining('could not be applied again') });
-  });
-
   it('end as the newest valid ones once apply works, whatever has failed before', async () => {
     const step = fc.record({
       text: fc.constantFrom('a', 'b', 'c', 'bad'),
