@@ -1,4 +1,4 @@
-/** The part of node-zookeeper-client 1.1.3 that is used here; it has no declarations of its own. */
+/** The part of node-zookeeper-client 1.2.1 that is used here; it has no declarations of its own. */
 declare module 'node-zookeeper-client' {
   import type { EventEmitter } from 'node:events';
 
