@@ -8,7 +8,11 @@ export async function connectAsAddressed<Connection>(
   parameters: ConnectionParameters,
   connect: (config: LinkConfig) => Promise<Connection>,
 ): Promise<Connection> {
-  const config = clientConfig(parameters);
+  let config = clientConfig(parameters);
+  if (typeof config.ssl === 'object' && config.ssl.crl !== undefined) {
+    const { withRootRevocation } = await import('./root-revocation.js');
+    config = { ...config, ssl: withRootRevocation(config.ssl) };
+  }
   try {
     return await connect(config);
   } catch (error) {
