@@ -113,6 +113,15 @@ export const FIXES_2_0_WRITES = [
     undoes: { release: '2.0.0', fix: 'asks the running readers first' },
   },
   {
+    id: 'reader-sees-all-questions-at-once',
+    breaks: 'a slow validator answers a burst too late, and its invalid values are stored',
+    file: 'libs/node-service/src/config/readers/held-questions.ts',
+    find: 'questions.find(({ isShown }) => isShown) ?? this.showNext(leaseId, questions)',
+    replace: 'questions',
+    tests: ['test/e2e/live/slow-validators.test.ts'],
+    undoes: { release: '2.0.0', fix: 'asks the running readers first' },
+  },
+  {
     id: 'burst-is-checked-at-once',
     breaks: 'a burst of writes leaves the readers no time to refuse an invalid one',
     file: 'libs/node-service/src/config/write-check/check-queue.ts',

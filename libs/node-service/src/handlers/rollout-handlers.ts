@@ -101,7 +101,7 @@ export const ROLLOUT_HANDLERS = {
     *read({ reader, rollCall, questions, acceptanceCalls }, { lease, accepted }, may) {
       rollCall.responded(leaseId(lease));
       acceptanceCalls.responded(leaseId(lease), accepted);
-      const result = yield* assignmentsOf(reader, leaseId(lease), may, questions.of(leaseId(lease)));
+      const result = yield* assignmentsOf(reader, leaseId(lease), may, questions.show(leaseId(lease)));
       return acceptanceCalls.isEnabled ? { takesAccepted: true, ...result } : result;
     },
   },

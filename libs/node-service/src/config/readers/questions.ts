@@ -4,6 +4,7 @@ import type { Clock } from '@latchkey/replica';
 import type { Candidate, LeaseId, Reader } from '@latchkey/state-machine';
 import type { RandomSource } from '../../ports/random.js';
 import type { PeerVersions } from '../../cluster/upgrade/peer-versions.js';
+import { HeldQuestions, type Question } from './held-questions.js';
 
 /** The ids of questions lie above those of all roll-outs. */
 const FIRST_ID = 2 ** 48;
@@ -11,10 +12,8 @@ const FIRST_ID = 2 ** 48;
 export const isQuestionId = (id: number): boolean => id >= FIRST_ID;
 
 export type Answer = Omit<RequestOf<'rolloutReport'>, 'lease'>;
-/** `busy`: the reader had no time for this question, but has answered another meanwhile. */
+/** `busy`: the reader had no time for this question, but has just answered another. */
 export type Outcome = Answer | 'busy' | null;
-/** `candidate` has names that start with their namespace. */
-export type Question = { readonly id: number; readonly readerId: number; readonly candidate: Candidate };
 
 type Asked = { readonly id: number; readonly leaseId: LeaseId; readonly readerId: number };
 type Round = { readonly asked: readonly Asked[]; readonly changes: readonly (readonly [string, string | null])[] };
@@ -23,6 +22,8 @@ type Notice = {
   /** The questions of a round whose sessions have no connection to the sender. */
   readonly absent?: readonly number[];
   readonly answer?: Answer;
+  /** A question that its reader need not see again, if it moves to another node. */
+  readonly done?: readonly [LeaseId, number];
   /** A question whose reader has just answered another. */
   readonly busy?: number;
 };
@@ -46,9 +47,12 @@ export class Questions {
   /** Those that this node has asked, by id. */
   private readonly open = new Map<number, Open>();
   /** Those of any node. Every node keeps them, because a session may yet connect to it. */
-  private readonly held = new Map<LeaseId, Map<number, Question & { readonly asker: NodeId }>>();
+  private readonly held: HeldQuestions;
+  /** Sessions that have just answered one of several questions. They also have to validate the writes that they let pass. */
+  private readonly crowded = new Map<LeaseId, ReturnType<Clock['setTimer']>>();
 
   constructor(private readonly parts: Parts) {
+    this.held = new HeldQuestions(parts.clock, (leaseId) => parts.prompt([leaseId]));
     parts.peers.onNotice(({ from, notice }) => this.receive(from, notice));
   }
 
@@ -85,17 +89,22 @@ export class Questions {
     return answers;
   }
 
-  of(leaseId: LeaseId): readonly Question[] {
-    return [...(this.held.get(leaseId)?.values() ?? [])];
+  show(leaseId: LeaseId): readonly Question[] {
+    return this.held.show(leaseId);
   }
 
   answered(leaseId: LeaseId, answer: Answer): void {
-    const question = this.held.get(leaseId)?.get(answer.id);
-    this.drop(leaseId, answer.id);
-    if (question === undefined) return;
-    this.send(question.asker, { answer });
-    for (const { id, readerId, asker } of this.held.get(leaseId)?.values() ?? [])
-      if (readerId === question.readerId) this.send(asker, { busy: id });
+    const removed = this.held.remove(leaseId, answer.id);
+    if (removed === null) return;
+    this.send(removed.question.asker, { answer });
+    for (const { id, asker } of removed.waiting) this.send(asker, { busy: id });
+    for (const node of this.parts.connectedPeers()) this.send(node, { done: [leaseId, answer.id] });
+    if (removed.waiting.length === 0) return;
+    this.crowded.get(leaseId)?.cancel();
+    this.crowded.set(
+      leaseId,
+      this.parts.clock.setTimer(MAX_WRITE_WAIT_MS, () => this.crowded.delete(leaseId)),
+    );
   }
 
   private send(to: NodeId, notice: Notice): void {
@@ -103,9 +112,10 @@ export class Questions {
     else this.parts.peers.notify(to, notice);
   }
 
-  private receive(from: NodeId, { ask, absent = [], answer, busy = 0 }: Notice): void {
+  private receive(from: NodeId, { ask, absent = [], answer, done, busy = 0 }: Notice): void {
     if (ask !== undefined) this.hold(from, ask);
     if (answer !== undefined) this.open.get(answer.id)?.settle(answer);
+    if (done !== undefined) this.held.remove(...done);
     const delayed = this.open.get(busy);
     if (delayed !== undefined) delayed.isBusy = true;
     for (const id of absent) {
@@ -118,18 +128,9 @@ export class Questions {
     const candidate = new Map(
       changes.map(([name, text]) => [name, text === null ? null : Buffer.from(text, 'base64')]),
     );
-    for (const { id, leaseId, readerId } of asked)
-      this.held.set(leaseId, (this.held.get(leaseId) ?? new Map()).set(id, { id, readerId, candidate, asker }));
-    this.parts.clock.setTimer(MAX_WRITE_WAIT_MS, () => {
-      for (const { id, leaseId } of asked) this.drop(leaseId, id);
-    });
+    for (const { id, leaseId, readerId } of asked) this.held.add(leaseId, { id, readerId, candidate, asker });
+    for (const { id, leaseId } of asked) if (this.crowded.has(leaseId)) this.send(asker, { busy: id });
     const reached = new Set(this.parts.prompt([...new Set(asked.map(({ leaseId }) => leaseId))]));
     this.send(asker, { absent: asked.flatMap(({ id, leaseId }) => (reached.has(leaseId) ? [] : id)) });
-  }
-
-  private drop(leaseId: LeaseId, id: number): void {
-    const questions = this.held.get(leaseId);
-    questions?.delete(id);
-    if (questions?.size === 0) this.held.delete(leaseId);
   }
 }

@@ -17,7 +17,7 @@ import {
   type StateReader,
 } from '@latchkey/state-machine';
 import type { Guard } from '../../auth/principal.js';
-import type { Question } from '../readers/questions.js';
+import type { Question } from '../readers/held-questions.js';
 import { textOfBytes } from '../../wire/key-text.js';
 import { roleOf } from './rollout-watches.js';
 import { namespaceOfPrefix } from '../readers/wire-rollout.js';
