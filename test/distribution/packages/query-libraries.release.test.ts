@@ -277,6 +277,18 @@ for (const { reason = 'counted' } of await callers) console.log(String(reason));
     },
   );
 
+  it.each(AGES)('rejects while a session of the %s MongoDB driver in an argument is in a transaction', async (age) => {
+    // The driver begins a transaction without a server.
+    const calling = `import { MongoClient } from 'mongodb';
+const session = new MongoClient('mongodb://127.0.0.1:1').startSession();
+const call = () => app.get(Orders).run({ session }, () => 'returned').catch(String);
+console.log(await call());
+session.startTransaction();
+console.log(await call());`;
+    const printed = await run(age, await newDatabase(), `${program('pg', 'null')}\n${calling}`);
+    expect(printed).toEqual(['returned', expect.stringContaining('must roll back')]);
+  });
+
   it.each(AGES)('makes a transaction of the %s postgres.js in an argument roll back', async (age) => {
     const url = await newDatabase();
     const setup = program('postgres.js', 'sql.begin((tx) => use(tx, (text) => tx.unsafe(text)))');

@@ -253,6 +253,14 @@ it('frees the lock of a transaction whose connection is lost', async () => {
   await expect.poll(holders).toBe(0);
 });
 
+it('fails if it is given a session of MongoDB that is in a transaction', async () => {
+  const { accounts } = await start();
+  const call = (isOpen: boolean) =>
+    accounts.run({ session: { inTransaction: () => isOpen, commitTransaction: String } }, async () => undefined);
+  await expect(call(true)).rejects.toThrow('must roll back');
+  await call(false);
+});
+
 it('fails in a transaction whose end it cannot see, unless the method checks a fence', async () => {
   class TransactionHost {
     isTransactionActive(): boolean {

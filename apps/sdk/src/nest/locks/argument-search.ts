@@ -50,7 +50,7 @@ function fieldsOf(argument: unknown): readonly unknown[] {
 export const hasMethod = (value: object, name: string): boolean =>
   name in value && typeof Reflect.get(value, name) === 'function';
 
-/** An open transaction of Knex or Kysely, Sequelize, Drizzle, postgres.js or Prisma. */
+/** An open transaction of Knex or Kysely, Sequelize, Drizzle, postgres.js, MongoDB or Prisma. */
 export function isOpaqueTransaction(value: Record<string, unknown>): boolean {
   const has = (name: string): boolean => hasMethod(value, name);
   if (has('transaction')) {
@@ -59,6 +59,7 @@ export function isOpaqueTransaction(value: Record<string, unknown>): boolean {
   }
   if (has('afterCommit')) return 'sequelize' in value && value['finished'] === undefined;
   if (has('savepoint')) return has('unsafe');
+  if (has('inTransaction')) return has('commitTransaction') && Object(value).inTransaction() === true;
   return has('$executeRaw') && !has('$connect');
 }
 
