@@ -95,7 +95,7 @@ export const FIXES_2_0_NODES = [
     id: 'revoked-self-signed-certificate-accepted',
     breaks: 'a node trusts a revoked certificate',
     file: 'libs/storage-postgres/src/connection/link/root-revocation.ts',
-    find: 'list.findRevoked(root) !== null',
+    find: 'isSame(childrenOf(entry)[0], serial)',
     replace: 'false',
     tests: ['test/e2e/storage/provided-postgres.isolated.test.ts', '--testNamePattern=a current list of its own'],
     undoes: { release: '2.0.0', fix: 'could be less protected than its URL asks' },

@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
-import type { ConnectionOptions } from 'node:tls';
+import { checkServerIdentity, type ConnectionOptions, type DetailedPeerCertificate } from 'node:tls';
 import { decodeText, messageOf } from '@latchkey/text';
 import { checkedClient } from './checked-login.js';
 import { invalidAddress, type ConnectionParameters } from './connection-string.js';
 import type { LinkConfig } from './database-link.js';
 import { PROTECTING_PARAMETERS, protectionOf, refuseUnmetProtections } from './protections.js';
+import { rootRevocation } from './root-revocation.js';
 
 /** Parameters that node-postgres takes under the same name. */
 const PASSED_ON = new Set([
@@ -85,7 +86,18 @@ function tlsOptions(parameters: ConnectionParameters): ConnectionOptions | false
   // A public authority signs for anyone, so only a private one makes the host name dispensable.
   if (hasCa && (mode === 'verify-ca' || verifiesOnlyWithCa)) options.checkServerIdentity = () => undefined;
   const crlPath = protectionOf(parameters, 'sslcrl');
-  return crlPath === undefined ? options : { ...options, crl: readRevocationLists(crlPath) };
+  return crlPath === undefined ? options : withRevocationLists(options, readRevocationLists(crlPath));
+}
+
+function withRevocationLists(options: ConnectionOptions, crl: string[]): ConnectionOptions {
+  const checkName = options.checkServerIdentity ?? checkServerIdentity;
+  return {
+    ...options,
+    crl,
+    // Node passes the whole chain, although its types name only the first certificate.
+    checkServerIdentity: (host, chain) =>
+      rootRevocation(chain as DetailedPeerCertificate, crl) ?? checkName(host, chain),
+  };
 }
 
 function readTlsFiles(parameters: ConnectionParameters): Pick<ConnectionOptions, 'ca' | 'cert' | 'key'> {

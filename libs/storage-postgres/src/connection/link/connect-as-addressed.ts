@@ -8,11 +8,7 @@ export async function connectAsAddressed<Connection>(
   parameters: ConnectionParameters,
   connect: (config: LinkConfig) => Promise<Connection>,
 ): Promise<Connection> {
-  let config = clientConfig(parameters);
-  if (typeof config.ssl === 'object' && config.ssl.crl !== undefined) {
-    const { withRootRevocation } = await import('./root-revocation.js');
-    config = { ...config, ssl: withRootRevocation(config.ssl) };
-  }
+  const config = clientConfig(parameters);
   try {
     return await connect(config);
   } catch (error) {
