@@ -121,13 +121,6 @@ describe('a check', () => {
     expect(reports()[0]).not.toHaveProperty('unused');
   });
 
-  it.each([0, 1])('starts no search if the verdict took more than a quarter of its time (%i ms more)', async (ms) => {
-    const { clock, a, b, reports } = started('check', { timeoutMs: TIMEOUT_MS });
-    await clock.advance(TIMEOUT_MS / 4 + ms);
-    for (const each of [a, b]) await each.pass();
-    expect([a.findings.mock.calls.length, reports()]).toEqual(ms === 0 ? [1, []] : [0, [{ verdict: 'accepted' }]]);
-  });
-
   it('reports without findings if their search fails', async () => {
     const { a, b, reports } = started('check', { timeoutMs: TIMEOUT_MS });
     for (const each of [a, b]) await each.pass();

@@ -105,7 +105,7 @@ export class AssignmentTask implements CanaryCandidate {
           return validation.reason;
         });
         if (reason !== null) return await this.#report({ verdict: 'rejected', reason });
-        const findings = timeoutMs === undefined ? null : await this.#findings(passed, startedAtMs, timeoutMs / 2);
+        const findings = timeoutMs === undefined ? null : await this.#findings(passed, startedAtMs + timeoutMs / 2);
         const verdict = (findings ?? passed).some(({ isAffected }) => isAffected) ? 'accepted' : 'unaffected';
         if (this.#mayVouch())
           await this.#report({ verdict, ...(findings && { readers, ...mergeFindings(findings, wantsDeclared) }) });
@@ -117,21 +117,14 @@ export class AssignmentTask implements CanaryCandidate {
   }
 
   /**
-   * Collects the findings, or returns null if the validators miss the limit. The instance is then listed as having
+   * Collects the findings, or returns null if the validators miss the deadline. The instance is then listed as having
    * validated only.
    */
-  async #findings(
-    passed: readonly Passed[],
-    startedAtMs: number,
-    limitMs: number,
-  ): Promise<readonly Findings[] | null> {
+  async #findings(passed: readonly Passed[], deadlineMs: number): Promise<readonly Findings[] | null> {
     const { sleeps, clock } = this.parts;
-    const spentMs = clock.nowMs() - startedAtMs;
-    // A synchronous validator cannot be interrupted, so another run of this length would make the verdict late.
-    if (spentMs > limitMs / 2) return null;
     const late = new AbortController();
     const all = Promise.all(passed.map(({ findings }) => findings(late.signal))).catch(() => null);
-    if (!(await sleeps.outlasts(all, limitMs - spentMs))) return all;
+    if (!(await sleeps.outlasts(all, Math.max(0, deadlineMs - clock.nowMs())))) return all;
     late.abort();
     return null;
   }
