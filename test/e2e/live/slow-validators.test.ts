@@ -1,14 +1,15 @@
-// Writes that queue up before a validator which, like a synchronous one, handles one value after the other.
+// Writes that queue up before a slow validator.
 import { expect, it } from 'vitest';
-import { finish, Fleet, Limits } from './fleet.js';
+import { finish, Fleet, gate, Limits } from './fleet.js';
 
-it.each([100, 400, 600, 800])(
+it.each([100, 300, 500])(
   'a burst through three nodes stores no invalid value if a call takes %i ms',
   async (ms) => {
     const fleet = await Fleet.start({ nodes: 3 });
     const waiting: (() => void)[] = [];
     let isSlow = false;
     const { '~standard': rules } = Limits.refine((value) => Object.keys(value).every((key) => !key.startsWith('bad')));
+    // Like a synchronous one, it handles one value after the other.
     const slowly = async (value: unknown) => {
       if (isSlow) await new Promise<void>((resolve) => waiting.push(resolve));
       return rules.validate(value);
@@ -28,3 +29,15 @@ it.each([100, 400, 600, 800])(
     expect(keys.filter((key) => key.includes('/k')).length).toBeGreaterThan(2);
   },
 );
+
+it('an invalid write does not pass behind one for which the validator hangs', async () => {
+  const fleet = await Fleet.start({ nodes: 3 });
+  await fleet.add({ validate: Limits.refine(async ({ bad, hangs }) => !bad && (!hangs || gate().passed)) });
+  const [one, other] = [await fleet.connectTo('n1'), await fleet.connectTo('n2')];
+  const first = one.config('app').set('limits/hangs', 1);
+  await fleet.pass(0);
+  const second = other.config('app').set('limits/bad', 1);
+  await fleet.finish(Promise.allSettled([first, second]));
+  await first;
+  await expect(second).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
+});

@@ -11,7 +11,21 @@ export type Question = {
   readonly asker: NodeId;
 };
 
-type Held = Question & { readonly heldAtMs: number; isShown: boolean; expiry: ReturnType<Clock['setTimer']> };
+type Timer = ReturnType<Clock['setTimer']>;
+type Held = Question & { readonly heldAtMs: number; isShown: boolean; isBusy: boolean; expiry: Timer };
+type Listeners = {
+  /** The question's reader is at work on others, so the lack of an answer is no silence. */
+  readonly onBusy: (question: Question) => void;
+  /** A reader of the session is free for a question that has waited. */
+  readonly onTurn: (leaseId: LeaseId) => void;
+};
+
+/**
+ * How long each state of a reader lasts. A `crowded` one has answered while other questions waited, and must now also
+ * validate the write that it let pass. A `silent` one has missed a question for which it had the full time.
+ */
+const STATE_LASTS_MS = { crowded: MAX_WRITE_WAIT_MS, silent: 60_000 };
+type State = keyof typeof STATE_LASTS_MS;
 
 /**
  * The questions that wait for readers. A reader sees one at a time, and has the full time for it. If it saw them all, a
@@ -19,51 +33,85 @@ type Held = Question & { readonly heldAtMs: number; isShown: boolean; expiry: Re
  */
 export class HeldQuestions {
   private readonly bySession = new Map<LeaseId, Map<number, Held>>();
+  private readonly states = new Map<string, { readonly state: State; readonly expiry: Timer }>();
 
-  /** @param onTurn a reader of the session is free for a question that has waited */
   constructor(
     private readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>,
-    private readonly onTurn: (leaseId: LeaseId) => void,
+    private readonly listeners: Listeners,
   ) {}
 
   add(leaseId: LeaseId, question: Question): void {
-    const held = { heldAtMs: this.clock.nowMs(), isShown: false, expiry: this.expiryOf(leaseId, question.id) };
-    this.bySession.getOrInsertComputed(leaseId, () => new Map()).set(question.id, { ...question, ...held });
+    const expiry = this.expiryOf(leaseId, question.id);
+    const held = { ...question, heldAtMs: this.clock.nowMs(), isShown: false, isBusy: false, expiry };
+    this.bySession.getOrInsertComputed(leaseId, () => new Map()).set(question.id, held);
+    if (this.stateOf(leaseId, held) === 'crowded') this.markBusy(held);
   }
 
   /** Gives the question that each reader of the session should work on. */
   show(leaseId: LeaseId): readonly Question[] {
     const byReader = Map.groupBy(this.bySession.get(leaseId)?.values() ?? [], ({ readerId }) => readerId);
-    return [...byReader.values()].flatMap(
-      (questions) => questions.find(({ isShown }) => isShown) ?? this.showNext(leaseId, questions),
-    );
+    return [...byReader.values()].flatMap((questions) => {
+      const shown = questions.find(({ isShown }) => isShown) ?? this.showNext(leaseId, questions);
+      for (const each of questions) if (each !== shown && this.stateOf(leaseId, each) !== 'silent') this.markBusy(each);
+      return shown ?? [];
+    });
   }
 
-  /** Returns the question, and those that wait for the same reader. */
-  remove(leaseId: LeaseId, id: number): { readonly question: Question; readonly waiting: readonly Question[] } | null {
+  /** Returns the question, unless it has expired. */
+  answered(leaseId: LeaseId, id: number): Question | undefined {
+    const [question, ...waiting] = this.remove(leaseId, id);
+    if (question === undefined) return undefined;
+    for (const each of waiting) this.markBusy(each);
+    if (waiting.length > 0) this.setState(leaseId, question, 'crowded');
+    else if (this.stateOf(leaseId, question) === 'silent') this.setState(leaseId, question, null);
+    return question;
+  }
+
+  /** Returns the question, followed by those that wait for the same reader. */
+  remove(leaseId: LeaseId, id: number): readonly Held[] {
     const questions = this.bySession.get(leaseId);
     const question = questions?.get(id);
-    if (questions === undefined || question === undefined) return null;
+    if (questions === undefined || question === undefined) return [];
     question.expiry.cancel();
     questions.delete(id);
     if (questions.size === 0) this.bySession.delete(leaseId);
     const waiting = [...questions.values()].filter(({ readerId }) => readerId === question.readerId);
-    if (question.isShown && waiting.length > 0) this.onTurn(leaseId);
-    return { question, waiting };
+    if (question.isShown && waiting.length > 0) this.listeners.onTurn(leaseId);
+    return [question, ...waiting];
   }
 
   /** Passes over those whose write will soon give up. In strict order, a busy reader would answer none in time. */
-  private showNext(leaseId: LeaseId, waiting: readonly Held[]): readonly Held[] {
+  private showNext(leaseId: LeaseId, waiting: readonly Held[]): Held | undefined {
     const freshFromMs = this.clock.nowMs() - MAX_WRITE_WAIT_MS / 2;
     const next = waiting.find(({ heldAtMs }) => heldAtMs > freshFromMs) ?? waiting.at(-1);
-    if (next === undefined) return [];
-    next.isShown = true;
-    next.expiry.cancel();
-    next.expiry = this.expiryOf(leaseId, next.id);
-    return [next];
+    next?.expiry.cancel();
+    return next && Object.assign(next, { isShown: true, expiry: this.expiryOf(leaseId, next.id) });
   }
 
-  private expiryOf(leaseId: LeaseId, id: number): Held['expiry'] {
-    return this.clock.setTimer(MAX_WRITE_WAIT_MS, () => this.remove(leaseId, id));
+  private markBusy(question: Held): void {
+    if (!question.isBusy) this.listeners.onBusy(question);
+    question.isBusy = true;
+  }
+
+  private expiryOf(leaseId: LeaseId, id: number): Timer {
+    return this.clock.setTimer(MAX_WRITE_WAIT_MS, () => {
+      const [question] = this.remove(leaseId, id);
+      if (question?.isShown === true) this.setState(leaseId, question, 'silent');
+    });
+  }
+
+  private stateOf(leaseId: LeaseId, { readerId }: Question): State | undefined {
+    return this.states.get(`${readerId} ${leaseId}`)?.state;
+  }
+
+  private setState(leaseId: LeaseId, { readerId }: Question, state: State | null): void {
+    const key = `${readerId} ${leaseId}`;
+    this.states.get(key)?.expiry.cancel();
+    if (state === null) this.states.delete(key);
+    else
+      this.states.set(key, {
+        state,
+        expiry: this.clock.setTimer(STATE_LASTS_MS[state], () => this.states.delete(key)),
+      });
   }
 }

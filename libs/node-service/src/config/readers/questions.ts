@@ -1,4 +1,4 @@
-import { MAX_WRITE_WAIT_MS, type RequestOf } from '@latchkey/contracts';
+import type { RequestOf } from '@latchkey/contracts';
 import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import type { Candidate, LeaseId, Reader } from '@latchkey/state-machine';
@@ -12,7 +12,7 @@ const FIRST_ID = 2 ** 48;
 export const isQuestionId = (id: number): boolean => id >= FIRST_ID;
 
 export type Answer = Omit<RequestOf<'rolloutReport'>, 'lease'>;
-/** `busy`: the reader had no time for this question, but has just answered another. */
+/** `busy`: the reader had no time for this question, because of others. */
 export type Outcome = Answer | 'busy' | null;
 
 type Asked = { readonly id: number; readonly leaseId: LeaseId; readonly readerId: number };
@@ -24,7 +24,7 @@ type Notice = {
   readonly answer?: Answer;
   /** A question that its reader need not see again, if it moves to another node. */
   readonly done?: readonly [LeaseId, number];
-  /** A question whose reader has just answered another. */
+  /** A question whose reader is at work on others. */
   readonly busy?: number;
 };
 type Open = { readonly settle: (answer: Outcome) => void; readonly mayHold: Set<NodeId> | null; isBusy: boolean };
@@ -48,11 +48,12 @@ export class Questions {
   private readonly open = new Map<number, Open>();
   /** Those of any node. Every node keeps them, because a session may yet connect to it. */
   private readonly held: HeldQuestions;
-  /** Sessions that have just answered one of several questions. They also have to validate the writes that they let pass. */
-  private readonly crowded = new Map<LeaseId, ReturnType<Clock['setTimer']>>();
 
   constructor(private readonly parts: Parts) {
-    this.held = new HeldQuestions(parts.clock, (leaseId) => parts.prompt([leaseId]));
+    this.held = new HeldQuestions(parts.clock, {
+      onBusy: ({ id, asker }) => this.send(asker, { busy: id }),
+      onTurn: (leaseId) => parts.prompt([leaseId]),
+    });
     parts.peers.onNotice(({ from, notice }) => this.receive(from, notice));
   }
 
@@ -94,17 +95,10 @@ export class Questions {
   }
 
   answered(leaseId: LeaseId, answer: Answer): void {
-    const removed = this.held.remove(leaseId, answer.id);
-    if (removed === null) return;
-    this.send(removed.question.asker, { answer });
-    for (const { id, asker } of removed.waiting) this.send(asker, { busy: id });
+    const question = this.held.answered(leaseId, answer.id);
+    if (question === undefined) return;
+    this.send(question.asker, { answer });
     for (const node of this.parts.connectedPeers()) this.send(node, { done: [leaseId, answer.id] });
-    if (removed.waiting.length === 0) return;
-    this.crowded.get(leaseId)?.cancel();
-    this.crowded.set(
-      leaseId,
-      this.parts.clock.setTimer(MAX_WRITE_WAIT_MS, () => this.crowded.delete(leaseId)),
-    );
   }
 
   private send(to: NodeId, notice: Notice): void {
@@ -129,7 +123,6 @@ export class Questions {
       changes.map(([name, text]) => [name, text === null ? null : Buffer.from(text, 'base64')]),
     );
     for (const { id, leaseId, readerId } of asked) this.held.add(leaseId, { id, readerId, candidate, asker });
-    for (const { id, leaseId } of asked) if (this.crowded.has(leaseId)) this.send(asker, { busy: id });
     const reached = new Set(this.parts.prompt([...new Set(asked.map(({ leaseId }) => leaseId))]));
     this.send(asker, { absent: asked.flatMap(({ id, leaseId }) => (reached.has(leaseId) ? [] : id)) });
   }
