@@ -2,33 +2,28 @@
 import { expect, it } from 'vitest';
 import { finish, Fleet, gate, Limits } from './fleet.js';
 
-it.each([100, 300, 500])(
-  'a burst through three nodes stores no invalid value if a call takes %i ms',
-  async (ms) => {
-    const fleet = await Fleet.start({ nodes: 3 });
-    const waiting: (() => void)[] = [];
-    let isSlow = false;
-    const { '~standard': rules } = Limits.refine((value) => Object.keys(value).every((key) => !key.startsWith('bad')));
-    // Like a synchronous one, it handles one value after the other.
-    const slowly = async (value: unknown) => {
-      if (isSlow) await new Promise<void>((resolve) => waiting.push(resolve));
-      return rules.validate(value);
-    };
-    await fleet.add({ validate: { '~standard': { ...rules, validate: slowly } } });
-    const clients = [];
-    for (let at = 0; at < 30; at += 1) clients.push(await fleet.connectTo(`n${1 + (at % 3)}`));
-    isSlow = true;
-    const writes = clients.map((client, at) =>
-      client.config('app').set(`limits/${at % 4 === 1 ? 'bad' : 'k'}${at}`, 1),
-    );
-    await finish(Promise.allSettled(writes), () => (waiting.shift()?.(), fleet.pass(ms)));
-    isSlow = false;
-    for (const resume of waiting) resume();
-    const keys = (await fleet.finish(fleet.config.getAll('limits/'))).map(({ key }) => key);
-    expect(keys.filter((key) => key.includes('bad'))).toEqual([]);
-    expect(keys.filter((key) => key.includes('/k')).length).toBeGreaterThan(2);
-  },
-);
+it.each([100, 300, 500])('a burst through three nodes stores no invalid value if a call takes %i ms', async (ms) => {
+  const fleet = await Fleet.start({ nodes: 3 });
+  const waiting: (() => void)[] = [];
+  let isSlow = false;
+  const { '~standard': rules } = Limits.refine((value) => Object.keys(value).every((key) => !key.startsWith('bad')));
+  // Like a synchronous one, it handles one value after the other.
+  const slowly = async (value: unknown) => {
+    if (isSlow) await new Promise<void>((resolve) => waiting.push(resolve));
+    return rules.validate(value);
+  };
+  await fleet.add({ validate: { '~standard': { ...rules, validate: slowly } } });
+  const clients = [];
+  for (let at = 0; at < 30; at += 1) clients.push(await fleet.connectTo(`n${1 + (at % 3)}`));
+  isSlow = true;
+  const writes = clients.map((client, at) => client.config('app').set(`limits/${at % 4 === 1 ? 'bad' : 'k'}${at}`, 1));
+  await finish(Promise.allSettled(writes), () => (waiting.shift()?.(), fleet.pass(ms)));
+  isSlow = false;
+  for (const resume of waiting) resume();
+  const keys = (await fleet.finish(fleet.config.getAll('limits/'))).map(({ key }) => key);
+  expect(keys.filter((key) => key.includes('bad'))).toEqual([]);
+  expect(keys.filter((key) => key.includes('/k')).length).toBeGreaterThan(2);
+});
 
 it('an invalid write does not pass behind one for which the validator hangs', async () => {
   const fleet = await Fleet.start({ nodes: 3 });

@@ -4,18 +4,14 @@ import type { Clock } from '@latchkey/replica';
 import type { Candidate, LeaseId } from '@latchkey/state-machine';
 
 /** `candidate` has names that start with their namespace. */
-export type Question = {
-  readonly id: number;
-  readonly readerId: number;
-  readonly candidate: Candidate;
-  readonly asker: NodeId;
-};
+export type Question = { readonly id: number; readonly readerId: number; readonly candidate: Candidate };
+type Asked = Question & { readonly asker: NodeId };
 
 type Timer = ReturnType<Clock['setTimer']>;
-type Held = Question & { readonly heldAtMs: number; isShown: boolean; isBusy: boolean; expiry: Timer };
+type Held = Asked & { readonly heldAtMs: number; isShown: boolean; isBusy: boolean; expiry: Timer };
 type Listeners = {
   /** The question's reader is at work on others, so the lack of an answer is no silence. */
-  readonly onBusy: (question: Question) => void;
+  readonly onBusy: (question: Asked) => void;
   /** A reader of the session is free for a question that has waited. */
   readonly onTurn: (leaseId: LeaseId) => void;
 };
@@ -40,7 +36,7 @@ export class HeldQuestions {
     private readonly listeners: Listeners,
   ) {}
 
-  add(leaseId: LeaseId, question: Question): void {
+  add(leaseId: LeaseId, question: Asked): void {
     const expiry = this.expiryOf(leaseId, question.id);
     const held = { ...question, heldAtMs: this.clock.nowMs(), isShown: false, isBusy: false, expiry };
     this.bySession.getOrInsertComputed(leaseId, () => new Map()).set(question.id, held);
@@ -58,7 +54,7 @@ export class HeldQuestions {
   }
 
   /** Returns the question, unless it has expired. */
-  answered(leaseId: LeaseId, id: number): Question | undefined {
+  answered(leaseId: LeaseId, id: number): Asked | undefined {
     const [question, ...waiting] = this.remove(leaseId, id);
     if (question === undefined) return undefined;
     for (const each of waiting) this.markBusy(each);
