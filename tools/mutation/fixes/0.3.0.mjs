@@ -160,15 +160,6 @@ export const FIXES_0_3 = [
     undoes: { release: '0.3.0', fix: 'Schemas follow the draft' },
   },
   {
-    id: 'schema-finds-constructor',
-    breaks: 'an invalid value is stored',
-    file: 'libs/config/src/schemas/keywords.ts',
-    find: 'props instanceof Name',
-    replace: 'false',
-    tests: ['libs/config/src/schemas/conformance.test.ts', '--testNamePattern=takes'],
-    undoes: { release: '0.3.0', fix: 'Schemas follow the draft' },
-  },
-  {
     id: 'schema-dot-matches-line-end',
     breaks: 'an invalid value is stored',
     file: 'libs/config/src/schemas/pattern.ts',

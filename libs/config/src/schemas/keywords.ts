@@ -67,12 +67,6 @@ export function addKeywords(ajv: Ajv, spend: Spend): void {
     const { items } = it;
     if (items instanceof Name) it.items = gen.var('items', _`${items} === true ? Infinity : ${items} || 0`);
   });
-  // Ajv looks names up in a plain object, where it finds `constructor`.
-  precede(ajv, { keyword: 'unevaluatedProperties' }, ({ gen, it }) => {
-    const { props } = it;
-    if (props instanceof Name)
-      it.props = gen.var('props', _`${props} === true || Object.assign(Object.create(null), ${props})`);
-  });
   ajv
     .removeKeyword('dependentRequired')
     .addKeyword({ keyword: 'dependentRequired', before: 'dependentSchemas', ...dependentNames('dependentRequired') });
