@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type Manifest, NAMESPACE, render, type Values } from './chart.js';
 
 const KINDS = {
-  v1: ['ServiceAccount', 'Secret', 'Service'],
+  v1: ['ServiceAccount', 'Secret', 'Service', 'ConfigMap'],
   'apps/v1': ['StatefulSet', 'Deployment'],
   'rbac.authorization.k8s.io/v1': ['Role', 'RoleBinding'],
   'policy/v1': ['PodDisruptionBudget'],

@@ -10,7 +10,8 @@ import { text } from 'node:stream/consumers';
 import { connect } from '@latchkey/sdk';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { find, type Manifest, NAMESPACE, podOf, render } from '../../distribution/helm/chart.js';
+import { renderInstall } from '../../distribution/helm/api-server.js';
+import { find, type Manifest, NAMESPACE, podOf } from '../../distribution/helm/chart.js';
 import { TestAuthority } from '../../support/certificates.js';
 import { logIn, writeTrustFile } from '../../support/issuer.js';
 import { freePorts } from '../../support/launcher/free-ports.js';
@@ -122,7 +123,7 @@ async function projectedToken(spec: Manifest, volume: string, pod?: string): Pro
 it("signs in the recipe's pod, and no other service account", async () => {
   const values = parse(fileOfPage(PAGE, 'trust-values.yaml'));
   values.auth.trust[0].issuer = JSON.parse((await call('/.well-known/openid-configuration')).text).issuer;
-  const chart = await render(values);
+  const chart = await renderInstall(values);
   await create('/api/v1/namespaces', { metadata: { name: NAMESPACE } });
   const [orders, podManifest] = parseAllDocuments(fileOfPage(PAGE, 'orders.yaml')).map((each) => each.toJS());
   for (const manifest of [account('default'), orders, ...chart]) await apply(manifest);
