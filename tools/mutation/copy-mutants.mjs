@@ -178,7 +178,7 @@ export const COPY_MUTANTS = [
     breaks: 'a restored cluster that is held below version 9 issues tokens below those of a jump since its backup',
     undoes: HELD,
     file: 'libs/state-machine/src/checkpoint/raise-revisions.ts',
-    ...RISING,
+    tests: ['libs/state-machine/src/checkpoint/raise-revisions.test.ts'],
     find: 'Math.max(stepped, present)',
     replace: 'stepped',
   },

@@ -90,7 +90,7 @@ export const FIXES_2_0_FENCES = [
     file: 'apps/sdk/src/nest/locks/transactions.ts',
     find: 'this.refusal = { error };',
     replace: ';',
-    tests: ['test/e2e/fencing/locked-overrun.test.ts', '--testNamePattern=with pg a method writes nothing'],
+    tests: ['test/e2e/fencing/locked-overrun.test.ts', '--testNamePattern=a method writes nothing'],
     undoes: {
       release: '2.0.0',
       fix: 'keeps its lock until the commit',
@@ -102,7 +102,7 @@ export const FIXES_2_0_FENCES = [
     file: 'apps/sdk/src/nest/locks/crowded-pools.ts',
     find: 'options.max = max + 1;',
     replace: '',
-    tests: ['test/e2e/fencing/locked-pool.test.ts', '--testNamePattern=TypeORM leave the holder'],
+    tests: ['test/e2e/fencing/locked-pool.test.ts', '--testNamePattern=leave the holder'],
     undoes: {
       release: '2.0.0',
       fix: 'cannot empty a pool',

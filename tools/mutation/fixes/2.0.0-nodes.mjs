@@ -79,7 +79,8 @@ export const FIXES_2_0_NODES = [
     file: 'libs/node-service/src/config/sync/compare-file.ts',
     find: 'refuseOthersKeys(parts, compared, call);',
     replace: '',
-    tests: ['test/e2e/sync/sources.test.ts'],
+    tests: ['test/e2e/sync/sources.test.ts', '--testNamePattern=another author'],
+    built: 'server',
     undoes: { release: '2.0.0', fix: 'deletes what another author synced' },
   },
   {

@@ -27,7 +27,7 @@ export const FIXES_2_0_WRITES = [
     file: 'libs/node-service/src/config/write-check/concurrent-writes.ts',
     find: 'byPlace(each, entry) < 0',
     replace: 'false',
-    tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=12 writes'],
+    tests: ['libs/node-service/src/config/write-check/concurrent-writes.test.ts'],
     undoes: { release: '2.0.0', fix: 'were invalid together' },
   },
   {

@@ -8,11 +8,31 @@ import { WriteOrder } from './write-order.js';
 const APP = 'config/app/';
 const VIEW: Reader = Object({ prefixes: [APP], path: '', isLayered: false });
 
-it('refuses a write that is too large to ask about with the unstored ones, until these have ended', async () => {
+function started() {
   const [clock, self] = [new VirtualClock(), nodeId('n1')];
   const peers = Object({ onNotice: () => undefined, onAnnounced: () => undefined, of: () => null });
   const parts = { nodeId: self, clock, peers, connectedPeers: () => [], leaderId: () => self };
-  const writes = new ConcurrentWrites(new WriteOrder({ ...parts, readBarrier: async () => undefined }), clock);
+  return {
+    clock,
+    writes: new ConcurrentWrites(new WriteOrder({ ...parts, readBarrier: async () => undefined }), clock),
+  };
+}
+
+it('asks about a write on top of an earlier one that still waits for its own answer', async () => {
+  const { clock, writes } = started();
+  const turns = ['a', 'b', 'c'].map((name) =>
+    writes.turnOf({}, new Map([[APP, new Map([[name, new Uint8Array()]])]]), [VIEW]),
+  );
+  const asked: string[] = [];
+  for (const turn of turns) {
+    void turn.decide((layers) => new Promise(() => asked.push([...(layers.get(APP)?.keys() ?? [])].join(''))));
+    await clock.advance(0);
+  }
+  expect(asked).toEqual(['ab', 'abc']);
+});
+
+it('refuses a write that is too large to ask about with the unstored ones, until these have ended', async () => {
+  const { writes } = started();
   const proposal = {};
   const turnOf = (name: string) =>
     writes.turnOf(proposal, new Map([[APP, new Map([[name, new Uint8Array(1024 * 1024)]])]]), [VIEW]);
