@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../../test/support/virtual-clock.js';
 import { HeldQuestions } from './held-questions.js';
 
-const LEASE = leaseId('a');
+const LEASE = leaseId('000000000000000a');
 
 function started() {
   const clock = new VirtualClock();
