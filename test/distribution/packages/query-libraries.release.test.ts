@@ -279,7 +279,7 @@ for (const { reason = 'counted' } of await callers) console.log(String(reason));
 
   it.each(AGES)('rejects while a session of the %s MongoDB driver in an argument is in a transaction', async (age) => {
     // The driver begins a transaction without a server.
-    const calling = `import { MongoClient } from 'mongodb';
+    const calling = `import { MongoClient } from 'any-mongodb';
 const session = new MongoClient('mongodb://127.0.0.1:1').startSession();
 const call = () => app.get(Orders).run({ session }, () => 'returned').catch(String);
 console.log(await call());

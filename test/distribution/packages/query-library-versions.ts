@@ -17,7 +17,8 @@ export const LIBRARY_VERSIONS: Readonly<Record<'older' | 'newest', Dependencies>
     'drizzle-orm': '0.36.4',
     knex: '2.5.1',
     kysely: '0.27.6',
-    mongodb: '6.22.0',
+    // Under another name, because TypeORM asks for its own version.
+    'any-mongodb': 'npm:mongodb@6.22.0',
     pg: '8.16.3',
     'oldest-pg': 'npm:pg@8.11.5',
     postgres: '3.4.12',
@@ -35,7 +36,7 @@ export const LIBRARY_VERSIONS: Readonly<Record<'older' | 'newest', Dependencies>
     'drizzle-orm': '0.45.4',
     knex: '3.3.0',
     kysely: '0.29.10',
-    mongodb: '8.0.0',
+    'any-mongodb': 'npm:mongodb@8.0.0',
     postgres: '4.4.0',
     sequelize: '6.37.8',
     typeorm: '1.1.4',
