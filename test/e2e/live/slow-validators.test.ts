@@ -36,3 +36,20 @@ it('an invalid write does not pass behind one for which the validator hangs', as
   await first;
   await expect(second).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
 });
+
+it('a promotion whose question finds its reader busy is tried again', async () => {
+  const fleet = await Fleet.start();
+  let isSlow = false;
+  await fleet.add({ layers: ['app', 'team'], validate: Limits.refine(async () => !isSlow || gate().passed) });
+  const rollout = await fleet.roll(2, { bakeMs: 3_000 });
+  // After this write, the promotion has to ask again.
+  await fleet.set(1, 'limits/other', 'team');
+  await fleet.pass(2_000);
+  isSlow = true;
+  const write = fleet.operator.config('team').set('limits/hangs', 1);
+  await fleet.pass(1_400);
+  await fleet.finish(write);
+  await fleet.pass(2_000);
+  isSlow = false;
+  expect(await fleet.ended(rollout)).toMatchObject({ phase: 'promoted' });
+});

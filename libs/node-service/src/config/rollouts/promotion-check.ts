@@ -1,6 +1,7 @@
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { runningWithId, type Command, type CommandOrigin, type RunningRollout } from '@latchkey/state-machine';
 import { bytesOfText } from '../../wire/key-text.js';
+import { WireError } from '../../wire/wire-error.js';
 import { namespaceOfPrefix } from '../readers/wire-rollout.js';
 import { lastWriteIn } from '../settings/setting-history.js';
 import type { ConcurrentWrites } from '../write-check/concurrent-writes.js';
@@ -30,6 +31,10 @@ export async function proposeAdvance(parts: Parts, command: Advance): Promise<un
     // As the instance's own report, because its grants decide who may read the reason.
     const report = { type: 'rolloutReport', id: command.id, leaseId, verdict: 'rejected', reason } as const;
     return await parts.propose([report], { type: 'none', credential });
+  } catch (error) {
+    // Other writes keep the readers busy. The phase goes on, so the driver asks again.
+    if (error instanceof WireError && error.body.code === 'OVERLOADED') return null;
+    throw error;
   } finally {
     parts.concurrent.ended(command);
   }
