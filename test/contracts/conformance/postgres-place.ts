@@ -4,7 +4,7 @@ import { createPostgresStores } from '@latchkey/storage-postgres';
 import { createDatabase, endSessions } from '../../support/postgres.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
-/** `sessionsEnded`: before the next call. A number: the connection is cut in front of that reply, counted from the interruption. */
+/** `sessionsEnded`: before the next call. A number: the connections are cut in front of that reply, counted from the interruption. */
 export type Interruption = 'sessionsEnded' | number;
 
 /** An empty database, as the conformance checks want it. */
@@ -17,8 +17,13 @@ export async function postgresPlace(interruption: Interruption = 'sessionsEnded'
     dispose: async () => proxy?.[Symbol.asyncDispose](),
     interruptNext: async () => {
       let replies = 0;
-      if (proxy === null) await endSessions(url.href);
-      else proxy.loseReplies(() => ++replies === interruption);
+      if (proxy === null) return endSessions(url.href);
+      proxy.loseReplies(() => {
+        if (++replies !== interruption) return false;
+        // After a slow load, the reply may be for the connection that has watched it. The next call must still fail.
+        proxy.cut();
+        return true;
+      });
     },
   };
 }
