@@ -122,6 +122,15 @@ export const FIXES_2_0_WRITES = [
     undoes: { release: '2.0.0', fix: 'asks the running readers first' },
   },
   {
+    id: 'validators-add-up',
+    breaks: 'an invalid write passes while the synchronous validators of a process are at work',
+    file: 'apps/sdk/src/config/readers/validator-turns.ts',
+    find: 'this.onPause();',
+    replace: '',
+    tests: ['test/e2e/live/blocking-validators.test.ts'],
+    undoes: { release: '2.0.0', fix: 'asks the running readers first' },
+  },
+  {
     id: 'burst-is-checked-at-once',
     breaks: 'a burst of writes leaves the readers no time to refuse an invalid one',
     file: 'libs/node-service/src/config/write-check/check-queue.ts',

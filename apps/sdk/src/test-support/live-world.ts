@@ -6,6 +6,7 @@ import { LiveValue } from '../config/live/live-value.js';
 import type { LostSettings } from '../config/live/lost-settings.js';
 import type { Standing } from '../config/live/reader-standing.js';
 import type { CanaryCandidate } from '../config/readers/reader.js';
+import { ValidatorTurns } from '../config/readers/validator-turns.js';
 import { Sleeps } from '../waiting/sleeps.js';
 import { StartedWork } from '../work/started-work.js';
 
@@ -52,7 +53,8 @@ export class LiveWorld {
     const validate = { '~standard': { validate: async (input: Settings) => ({ value: await this.validate(input) }) } };
     const note = (event: string): void => void this.#events.push(event);
     const apply = (settings: Settings): Promise<void> => (note(`apply ${settings.text}`), this.apply(settings));
-    const others = { path: '', namespaces: ['app'], sleeps, work: new StartedWork(), readers: {} };
+    const readers = { validators: new ValidatorTurns({ clock: this.clock, sleeps }, () => undefined) };
+    const others = { path: '', namespaces: ['app'], sleeps, work: new StartedWork(), readers };
     this.hooks = new Hooks(Object({ ...others, options: { validate, apply, health } }));
     this.value = new LiveValue<Settings>(
       {

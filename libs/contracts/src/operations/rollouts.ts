@@ -164,7 +164,7 @@ export const ROLLOUT_OPERATIONS = {
     declared: optional(checkPaths),
     isCut: optional(checkBoolean),
   }),
-  /** Tells the leader that a canary is healthy. This makes no log entry. */
+  /** Says that a canary is healthy or, with the id of a write's question, that its validators are at work. This makes no log entry. */
   rolloutHealth: idempotentWrite<OfLease & { readonly id: number }, NoFields>({
     lease: checkLeaseId,
     id: checkPositive,

@@ -15,6 +15,7 @@ import { warningsOfRollout } from '../config/planner/review.js';
 import { isConditionalChange } from '../config/edits/set-setting.js';
 import type { HandlerParts, Handlers } from './handler.js';
 import { bytesOfText } from '../wire/key-text.js';
+import { isQuestionId } from '../config/readers/questions.js';
 import { assignmentsOf } from '../config/rollouts/assignments.js';
 import { healthReport } from '../config/rollouts/attach-rollouts.js';
 import { candidateDiff, triedDiff } from '../config/rollouts/candidate-diff.js';
@@ -123,8 +124,9 @@ export const ROLLOUT_HANDLERS = {
   },
   rolloutHealth: {
     needs: ownsLease,
-    respond: async ({ askLeader }, { id, lease }) => {
-      await askLeader('rollouts', healthReport(id, leaseId(lease)));
+    respond: async ({ askLeader, questions }, { id, lease }) => {
+      if (isQuestionId(id)) questions.progressed(leaseId(lease));
+      else await askLeader('rollouts', healthReport(id, leaseId(lease)));
       return {};
     },
   },

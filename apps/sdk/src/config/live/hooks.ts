@@ -172,7 +172,7 @@ export class Hooks<Value extends object> {
     settings: ConfigState['settings'],
     secretPaths: readonly string[],
   ): Promise<Value> {
-    const { path, options } = this.parts;
+    const { path, options, readers } = this.parts;
     const { validate, reveal } = options;
     const advice = reveal === true ? 'set lastKnownGoodSecrets to keep it in the last-known-good file' : undefined;
     const hidden = settings.filter(isMasked).map(({ key }) => ({
@@ -189,7 +189,8 @@ export class Hooks<Value extends object> {
     for (const secret of hidden) hide(input, secret);
     // Without a validator the caller only names the shape.
     if (validate === undefined) return withheld(input, hidden);
-    const run = (given: unknown): Promise<Value> => this.#enter(() => validated(validate, given, path, secretPaths));
+    const run = (given: unknown): Promise<Value> =>
+      readers.validators.run(() => this.#enter(() => validated(validate, given, path, secretPaths)));
     const probe = hidden.length === 0 ? null : copyOfJson(input);
     const output = await run(input).catch((error: unknown) => {
       throw hidden.find(({ names }) => isViolationAt(error, `/${names.join('/')}`))?.error() ?? error;

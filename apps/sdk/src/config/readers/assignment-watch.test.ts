@@ -42,6 +42,19 @@ function instance() {
   return { ...parts, requests, watch, participant, adopted, accepted, tell, assign };
 }
 
+it("reports the progress of its validators only for a write's question", async () => {
+  const { requests, watch, tell, assign } = instance();
+  const reports = () => requests.sent.flatMap(({ request }) => (request.op === 'rolloutHealth' ? [request] : []));
+  await requests.respond('watchRollouts');
+  await assign({ role: 'check' });
+  watch.reportProgress();
+  expect(reports()).toEqual([]);
+  await tell(PROGRESS);
+  await assign({ role: 'check' }, { id: 9, role: 'check', wantsDeclared: true });
+  watch.reportProgress();
+  expect(reports()).toEqual([{ op: 'rolloutHealth', lease: 'me', id: 9 }]);
+});
+
 async function canary() {
   const parts = instance();
   await parts.requests.respond('watchRollouts');

@@ -60,6 +60,14 @@ export class AssignmentWatch {
     }
   }
 
+  /** Keeps a write waiting while the validators are at work. A roll-out has a longer limit of its own. */
+  reportProgress(): void {
+    const { requests, lease } = this.parts;
+    const question = [...this.#tasks.values()].find(({ wantsDeclared }) => wantsDeclared === true);
+    if (question !== undefined)
+      requests.call({ op: 'rolloutHealth', lease: lease.id, id: question.id }).catch(() => undefined);
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#watchId = null;

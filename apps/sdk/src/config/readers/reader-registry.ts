@@ -7,6 +7,7 @@ import { AssignmentWatch } from './assignment-watch.js';
 import type { Reader } from './reader.js';
 import { ReportSender } from './report-sender.js';
 import type { SessionParts } from './retries.js';
+import { ValidatorTurns } from './validator-turns.js';
 
 /** How long a start waits for its first reports, in case the cluster fails right after the first read. */
 export const REGISTRATION_WAIT_MS = 2_000;
@@ -39,6 +40,7 @@ export class ReaderRegistry {
   /** The client reads a service's settings once, so a failure is reported even with `report: false`. */
   isLoader = false;
   readonly secrets: RevealedSecrets = new RevealedSecrets();
+  readonly validators: ValidatorTurns;
   readonly #entries = new Map<number, Entry>();
   /** The number of the last reader. Numbers are never reused, so that no assignment can name a later reader. */
   #lastNumber = 0;
@@ -50,7 +52,9 @@ export class ReaderRegistry {
   #isTakingPart = true;
   #isClosed = false;
 
-  constructor(private readonly parts: RegistryParts) {}
+  constructor(private readonly parts: RegistryParts) {
+    this.validators = new ValidatorTurns(parts, () => this.#session?.watch.reportProgress());
+  }
 
   /**
    * Keeps room for a reader that is being opened, until the returned function is called.

@@ -8,12 +8,16 @@ const LEASE = leaseId('000000000000000a');
 
 function started() {
   const clock = new VirtualClock();
-  const [busy, turns] = [[] as number[], [] as string[]];
-  const held = new HeldQuestions(clock, { onBusy: ({ id }) => busy.push(id), onTurn: (lease) => turns.push(lease) });
+  const [busy, extended, turns] = [[] as number[], [] as number[], [] as string[]];
+  const held = new HeldQuestions(clock, {
+    onBusy: ({ id }) => busy.push(id),
+    onExtended: ({ id }) => extended.push(id),
+    onTurn: (lease) => turns.push(lease),
+  });
   const add = (id: number, readerId = 1) =>
     held.add(LEASE, { id, readerId, candidate: new Map(), asker: nodeId('n1') });
   const shown = () => held.show(LEASE).map(({ id }) => id);
-  return { clock, busy, turns, add, shown, answer: (id: number) => held.answered(LEASE, id)?.id };
+  return { clock, held, extended, busy, turns, add, shown, answer: (id: number) => held.answered(LEASE, id)?.id };
 }
 
 it('shows each reader one question, and the next after its answer', () => {
@@ -38,6 +42,22 @@ it('gives a question that has waited its full time, and passes over one whose wr
   await clock.advance(1_499);
   expect(shown()).toEqual([3]);
   await clock.advance(1);
+  expect(shown()).toEqual([]);
+});
+
+it('extends the questions of all readers while the session makes progress, up to six seconds', async () => {
+  const { clock, held, extended, busy, add, shown } = started();
+  for (const id of [1, 2]) add(id, id);
+  shown();
+  for (const ms of [1_400, 1_400, 1_400, 300]) {
+    await clock.advance(ms);
+    held.progressed(LEASE);
+    expect([extended.splice(0), busy]).toEqual([[1, 2], []]);
+  }
+  await clock.advance(1);
+  held.progressed(LEASE);
+  expect([extended, busy, shown()]).toEqual([[], [1, 2], [1, 2]]);
+  await clock.advance(1_499);
   expect(shown()).toEqual([]);
 });
 

@@ -12,6 +12,8 @@ type Held = Asked & { readonly heldAtMs: number; isShown: boolean; isBusy: boole
 type Listeners = {
   /** The question's reader is at work on others, so the lack of an answer is no silence. */
   readonly onBusy: (question: Asked) => void;
+  /** The question gets its full time again. */
+  readonly onExtended: (question: Asked) => void;
   /** A reader of the session is free for a question that has waited. */
   readonly onTurn: (leaseId: LeaseId) => void;
 };
@@ -22,6 +24,8 @@ type Listeners = {
  */
 const STATE_LASTS_MS = { crowded: MAX_WRITE_WAIT_MS, silent: 60_000 };
 type State = keyof typeof STATE_LASTS_MS;
+/** Leaves a write time to end within a client's default time-out. */
+const MAX_EXTENDED_MS = 6_000;
 
 /**
  * The questions that wait for readers. A reader sees one at a time, and has the full time for it. If it saw them all, a
@@ -53,6 +57,17 @@ export class HeldQuestions {
     });
   }
 
+  /** The session's validators are at work. They share a thread, so this holds for all its readers. */
+  progressed(leaseId: LeaseId): void {
+    for (const question of this.bySession.get(leaseId)?.values() ?? []) {
+      if (this.clock.nowMs() + MAX_WRITE_WAIT_MS > question.heldAtMs + MAX_EXTENDED_MS) this.markBusy(question);
+      else {
+        this.renew(leaseId, question);
+        this.listeners.onExtended(question);
+      }
+    }
+  }
+
   /** Returns the question, unless it has expired. */
   answered(leaseId: LeaseId, id: number): Asked | undefined {
     const [question, ...waiting] = this.remove(leaseId, id);
@@ -80,8 +95,15 @@ export class HeldQuestions {
   private showNext(leaseId: LeaseId, waiting: readonly Held[]): Held | undefined {
     const freshFromMs = this.clock.nowMs() - MAX_WRITE_WAIT_MS / 2;
     const next = waiting.find(({ heldAtMs }) => heldAtMs > freshFromMs) ?? waiting.at(-1);
-    next?.expiry.cancel();
-    return next && Object.assign(next, { isShown: true, expiry: this.expiryOf(leaseId, next.id) });
+    if (next === undefined) return undefined;
+    next.isShown = true;
+    this.renew(leaseId, next);
+    return next;
+  }
+
+  private renew(leaseId: LeaseId, question: Held): void {
+    question.expiry.cancel();
+    question.expiry = this.expiryOf(leaseId, question.id);
   }
 
   private markBusy(question: Held): void {

@@ -1,4 +1,4 @@
-import type { RequestOf } from '@latchkey/contracts';
+import { MAX_WRITE_WAIT_MS, type RequestOf } from '@latchkey/contracts';
 import type { NodeId } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import type { Candidate, LeaseId, Reader } from '@latchkey/state-machine';
@@ -26,8 +26,15 @@ type Notice = {
   readonly done?: readonly [LeaseId, number];
   /** A question whose reader is at work on others. */
   readonly busy?: number;
+  /** A question that gets its full time again. */
+  readonly extended?: number;
 };
-type Open = { readonly settle: (answer: Outcome) => void; readonly mayHold: Set<NodeId> | null; isBusy: boolean };
+type Open = {
+  readonly settle: (answer: Outcome) => void;
+  readonly extend: () => void;
+  readonly mayHold: Set<NodeId> | null;
+  isBusy: boolean;
+};
 
 type Parts = {
   readonly nodeId: NodeId;
@@ -52,12 +59,13 @@ export class Questions {
   constructor(private readonly parts: Parts) {
     this.held = new HeldQuestions(parts.clock, {
       onBusy: ({ id, asker }) => this.send(asker, { busy: id }),
+      onExtended: ({ id, asker }) => this.send(asker, { extended: id }),
       onTurn: (leaseId) => parts.prompt([leaseId]),
     });
     parts.peers.onNotice(({ from, notice }) => this.receive(from, notice));
   }
 
-  /** Gives each reader's answer. Null if it has none by the deadline or, unless `waitsForAbsent`, no connection. */
+  /** Gives each reader's answer. Null if it has none by the deadline, which its progress extends, or, unless `waitsForAbsent`, no connection. */
   ask(
     readers: readonly Reader[],
     candidate: Candidate,
@@ -70,15 +78,18 @@ export class Questions {
     const answers = asked.map(
       ({ id }) =>
         new Promise<Outcome>((resolve) => {
-          const timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), () =>
-            settle(open.isBusy ? 'busy' : null),
-          );
+          const giveUp = (): void => settle(open.isBusy ? 'busy' : null);
+          let timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), giveUp);
+          const extend = (): void => {
+            timer.cancel();
+            timer = clock.setTimer(MAX_WRITE_WAIT_MS, giveUp);
+          };
           const settle = (answer: Outcome): void => {
             timer.cancel();
             this.open.delete(id);
             resolve(answer);
           };
-          const open: Open = { settle, mayHold: waitsForAbsent ? null : new Set(nodes), isBusy: false };
+          const open: Open = { settle, extend, mayHold: waitsForAbsent ? null : new Set(nodes), isBusy: false };
           this.open.set(id, open);
         }),
     );
@@ -94,6 +105,10 @@ export class Questions {
     return this.held.show(leaseId);
   }
 
+  progressed(leaseId: LeaseId): void {
+    this.held.progressed(leaseId);
+  }
+
   answered(leaseId: LeaseId, answer: Answer): void {
     const question = this.held.answered(leaseId, answer.id);
     if (question === undefined) return;
@@ -106,10 +121,11 @@ export class Questions {
     else this.parts.peers.notify(to, notice);
   }
 
-  private receive(from: NodeId, { ask, absent = [], answer, done, busy = 0 }: Notice): void {
+  private receive(from: NodeId, { ask, absent = [], answer, done, busy = 0, extended = 0 }: Notice): void {
     if (ask !== undefined) this.hold(from, ask);
     if (answer !== undefined) this.open.get(answer.id)?.settle(answer);
     if (done !== undefined) this.held.remove(...done);
+    this.open.get(extended)?.extend();
     const delayed = this.open.get(busy);
     if (delayed !== undefined) delayed.isBusy = true;
     for (const id of absent) {

@@ -143,7 +143,7 @@ export class WriteCheck {
     const turn = this.parts.concurrent.turnOf(proposal, layers, this.viewsOf(layers));
     const deadlineMs = clock.nowMs() + waitMs;
     const poll = await pollReaders(this.parts, turn.withOthers(), deadlineMs);
-    onPolled(poll.rejection === null && clock.nowMs() >= deadlineMs);
+    onPolled(poll.rejection === null && poll.unknown.length > 0 && clock.nowMs() >= deadlineMs);
     if (poll.rejection !== null) return isAsked ? null : refusalOf(this.rejectionBy(poll.rejection, layers, may));
     const slips = isPromotion
       ? []
