@@ -131,6 +131,15 @@ export const FIXES_2_0_WRITES = [
     undoes: { release: '2.0.0', fix: 'asks the running readers first' },
   },
   {
+    id: 'long-write-is-forgotten',
+    breaks: 'a write is not checked on top of one that takes over three seconds',
+    file: 'libs/node-service/src/config/write-check/write-order.ts',
+    find: 'known !== undefined && writeRenewed !== undefined',
+    replace: 'false',
+    tests: ['libs/node-service/src/config/write-check/write-order.test.ts'],
+    undoes: { release: '2.0.0', fix: 'were invalid together' },
+  },
+  {
     id: 'burst-is-checked-at-once',
     breaks: 'a burst of writes leaves the readers no time to refuse an invalid one',
     file: 'libs/node-service/src/config/write-check/check-queue.ts',

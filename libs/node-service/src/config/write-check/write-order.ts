@@ -1,12 +1,12 @@
-import { MAX_WRITE_WAIT_MS } from '@latchkey/contracts';
 import type { NodeId } from '@latchkey/raft';
 import { ReplicaError, type Clock } from '@latchkey/replica';
 import type { PeerVersions } from '../../cluster/upgrade/peer-versions.js';
 import { Listeners } from '../../runtime/listeners.js';
 import type { Layers } from './intended-writes.js';
 
-/** How long another node's write counts. The notice of its end may be lost. */
-const MAX_REMOTE_MS = 2 * MAX_WRITE_WAIT_MS;
+/** How long another node's write counts without a renewal. The notice of its end may be lost. */
+const MAX_REMOTE_MS = 3_000;
+const RENEWAL_INTERVAL_MS = 1_000;
 /** An offer is lost if its connection closes, or the leader changes. */
 const MAX_OFFERS = 3;
 const MAX_ENDED_IDS = 10_000;
@@ -34,6 +34,7 @@ type Sent = readonly (readonly [prefix: string, values: readonly (readonly [stri
 type Notice = {
   readonly writeOffered?: { readonly id: string; readonly layers: Sent };
   readonly writePlaced?: { readonly id: string; readonly ticket: number; readonly layers: Sent };
+  readonly writeRenewed?: string;
   readonly writeAccepted?: string;
   readonly writeEnded?: string;
 };
@@ -46,6 +47,7 @@ export const byPlace = (one: Entry, other: Entry): number => one.ticket - other.
  */
 export class WriteOrder {
   private readonly entries = new Map<string, Entry>();
+  private readonly timers = new Map<string, ReturnType<Clock['setTimer']>>();
   /** This node's writes that have not ended. */
   private readonly ownIds = new Set<string>();
   /** A write is heard of twice, from the leader and from its own node, and the slower notice must not revive it. */
@@ -128,16 +130,32 @@ export class WriteOrder {
     const entry: Entry = { id, ticket, layers, decision: Promise.withResolvers(), state: 'undecided' };
     this.lastTicket = Math.max(this.lastTicket, ticket);
     this.entries.set(id, entry);
-    if (!this.ownIds.has(id)) this.parts.clock.setTimer(MAX_REMOTE_MS, () => this.entries.delete(id));
+    this.keep(id);
     this.placed.tell(entry);
     return entry;
   }
 
+  /** Plans the renewal of an own write, or the expiry of another node's. */
+  private keep(id: string): void {
+    const { nodeId, clock } = this.parts;
+    this.timers.get(id)?.cancel();
+    const timer = this.ownIds.has(id)
+      ? clock.setTimer(RENEWAL_INTERVAL_MS, () => this.receive(nodeId, { writeRenewed: id }))
+      : clock.setTimer(MAX_REMOTE_MS, () => this.drop(id));
+    this.timers.set(id, timer);
+  }
+
+  private drop(id: string): void {
+    this.timers.get(id)?.cancel();
+    this.timers.delete(id);
+    this.entries.delete(id);
+  }
+
   private receive(from: NodeId, notice: Notice): void {
     const { nodeId, leaderId } = this.parts;
-    const { writeOffered: offered, writePlaced: placed, writeAccepted, writeEnded } = notice;
+    const { writeOffered: offered, writePlaced: placed, writeRenewed, writeAccepted, writeEnded } = notice;
     if (offered !== undefined && leaderId() === nodeId) this.issue(offered.id, decoded(offered.layers));
-    const id = placed?.id ?? writeAccepted ?? writeEnded;
+    const id = placed?.id ?? writeRenewed ?? writeAccepted ?? writeEnded;
     if (id === undefined || this.endedIds.has(id)) return;
     const known = this.entries.get(id);
     const entry = known ?? (placed && this.add(id, placed.ticket, decoded(placed.layers)));
@@ -147,12 +165,15 @@ export class WriteOrder {
       entry.decision.resolve();
     }
     if (writeEnded !== undefined) this.forget(id);
-    const isNews = entry !== known || isDecided || writeEnded !== undefined;
+    if (known !== undefined && writeRenewed !== undefined) this.keep(id);
+    // Passed on only once, because two nodes may both take themselves for the leader.
+    const isRenewed = writeRenewed?.startsWith(`${from} `) === true;
+    const isNews = entry !== known || isRenewed || isDecided || writeEnded !== undefined;
     if (isNews && (from === nodeId || leaderId() === nodeId)) this.tellPeers(() => notice);
   }
 
   private forget(id: string): void {
-    this.entries.delete(id);
+    this.drop(id);
     this.endedIds.add(id);
     for (const oldest of this.endedIds) {
       if (this.endedIds.size <= MAX_ENDED_IDS) break;
