@@ -5,6 +5,8 @@ import { ServerCluster } from '../../support/server-cluster.js';
 
 const OBJECT_COUNT = 20;
 const CALL_MS = 100;
+/** Far more than one call takes, and less than all of them. */
+const HOOK_TIMEOUT_MS = 1_000;
 
 it('refuses an invalid write although the validators of one process together take longer than a write waits', async () => {
   await using cluster = await ServerCluster.start({ size: 1 });
@@ -17,13 +19,13 @@ it('refuses an invalid write although the validators of one process together tak
       if (isSlow) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, CALL_MS);
       return at === OBJECT_COUNT && Object(value).max < 0 ? { issues: [{ message: 'negative' }] } : { value: {} };
     };
-    await config.live('limits', { validate: { '~standard': { validate } } });
+    await config.live('limits', { validate: { '~standard': { validate } }, hookTimeoutMs: HOOK_TIMEOUT_MS });
   }
   isSlow = true;
 
-  await expect(config.set('limits/max', -1)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
+  await expect(config.set('limits/max', -1)).rejects.toThrow('negative');
   await config.set('limits/max', 2);
   // Now they also have the stored value to validate.
-  await expect(config.set('limits/max', -2)).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
+  await expect(config.set('limits/max', -2)).rejects.toThrow('negative');
   expect(await config.get('limits/max')).toMatchObject({ value: 2 });
 });

@@ -52,7 +52,7 @@ export class Hooks<Value extends object> {
   }
 
   /** @throws SchemaViolationError, or what the validator throws */
-  async validate({ settings }: ConfigState, pace?: () => Promise<void>): Promise<Value> {
+  async validate({ settings }: ConfigState, pace?: () => Promise<void>, hasTimeLimit = false): Promise<Value> {
     const { path, namespaces } = this.parts;
     const object = objectOf(path, settings, namespaces);
     if (pace !== undefined) await pace();
@@ -63,7 +63,7 @@ export class Hooks<Value extends object> {
     for (const { value } of secrets) this.parts.readers.secrets.add(value);
     const secretPaths = secrets.map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
     if (pace !== undefined) await pace();
-    return this.#validateInput(input, settings, secretPaths);
+    return this.#validateInput(input, settings, secretPaths, hasTimeLimit);
   }
 
   /** Finds out what a candidate does. The validator has already turned its `state` into `output`. */
@@ -105,7 +105,7 @@ export class Hooks<Value extends object> {
    * Validates with a time limit, so that a candidate can neither hold up the stored settings nor outlast its roll-out.
    */
   validateInTime(state: ConfigState, pace?: () => Promise<void>): Promise<Value> {
-    return this.#inTime('validate', this.validate(state, pace));
+    return this.validate(state, pace, true);
   }
 
   /**
@@ -171,6 +171,7 @@ export class Hooks<Value extends object> {
     input: unknown,
     settings: ConfigState['settings'],
     secretPaths: readonly string[],
+    hasTimeLimit = false,
   ): Promise<Value> {
     const { path, options, readers } = this.parts;
     const { validate, reveal } = options;
@@ -190,7 +191,11 @@ export class Hooks<Value extends object> {
     // Without a validator the caller only names the shape.
     if (validate === undefined) return withheld(input, hidden);
     const run = (given: unknown): Promise<Value> =>
-      readers.validators.run(() => this.#enter(() => validated(validate, given, path, secretPaths)));
+      readers.validators.run(() => {
+        const call = this.#enter(() => validated(validate, given, path, secretPaths));
+        // The wait for other validators does not count.
+        return hasTimeLimit ? this.#inTime('validate', call) : call;
+      });
     const probe = hidden.length === 0 ? null : copyOfJson(input);
     const output = await run(input).catch((error: unknown) => {
       throw hidden.find(({ names }) => isViolationAt(error, `/${names.join('/')}`))?.error() ?? error;
