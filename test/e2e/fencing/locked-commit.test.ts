@@ -261,6 +261,13 @@ it('fails if it is given a session of MongoDB that is in a transaction', async (
   await call(false);
 });
 
+it('lets the method itself commit a transaction whose end it cannot see', async () => {
+  const { accounts } = await start();
+  let isOpen = true;
+  const session = { inTransaction: () => isOpen, commitTransaction: async () => void (isOpen = false) };
+  await expect(accounts.run({ session }, () => session.commitTransaction())).resolves.toBeUndefined();
+});
+
 it('fails in a transaction whose end it cannot see, unless the method checks a fence', async () => {
   class TransactionHost {
     isTransactionActive(): boolean {

@@ -43,6 +43,8 @@ export class CallTransactions {
   readonly #clients = new Set<SqlRunner>();
   /** The caller's transactions of libraries that do not tell of their end. */
   readonly #opaque = new Set<object>();
+  /** What the call was given. Unless it stands for another object, as a savepoint does, it shows whether it is open. */
+  readonly #given = new Set<object>();
   readonly #used = new Set<PgTransaction>();
   /** Where the call has checked a fence. */
   readonly #fenced = new Set<QueryRunner | PgTransaction>();
@@ -129,7 +131,9 @@ export class CallTransactions {
       if (used.isOpen) isFenced.set(enclosureOfClient(used.client), this.#fenced.has(used));
     // A library that runs on `pg` ends its transaction there.
     const ends = [...isFenced.keys()].map(({ ended }) => ended);
-    const opaque = [...this.#opaque].map(enclosureOfOpaque);
+    // The method may have committed one itself.
+    const mayBeOpenStill = (each: object): boolean => !this.#given.has(each) || isOpaqueTransaction(Object(each));
+    const opaque = [...this.#opaque].filter(mayBeOpenStill).map(enclosureOfOpaque);
     const isSeen = ends.length > 0;
     for (const enclosure of isSeen ? opaque.filter((each) => !followed.has(each)) : []) {
       followed.add(enclosure);
@@ -178,7 +182,10 @@ export class CallTransactions {
   #add(value: unknown): boolean {
     if (Object(value) !== value) return false;
     const candidate = Object(value);
-    if (isOpaqueTransaction(candidate)) this.#opaque.add(identityOf(candidate));
+    if (isOpaqueTransaction(candidate)) {
+      this.#opaque.add(identityOf(candidate));
+      this.#given.add(candidate);
+    }
     if (!hasMethod(candidate, 'query')) return false;
     // A repository, a manager or a runner.
     const runner = ('target' in candidate ? candidate.manager : candidate)?.queryRunner ?? candidate;
