@@ -9,7 +9,10 @@ const MAX_QUEUED_MS = 10_000;
 type Queue = { last: Promise<void> | null; hasSilentReader: boolean };
 
 export const tooManyChecks = (): WireError =>
-  wireError('OVERLOADED', 'too many writes of settings wait for their check; nothing was written, retry later');
+  wireError(
+    'OVERLOADED',
+    'the check of settings has too much to do; nothing was written, retry later. To skip the check, use --force (force: true)',
+  );
 
 /**
  * Checks one write of a namespace at a time. Each is checked on top of the others, so many at once would stall the
