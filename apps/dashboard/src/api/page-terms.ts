@@ -3,6 +3,7 @@ const SECRET_BOX = '“Store all values as secrets”';
 /** Whole phrases, so that a key that looks like a flag stays as it is. A test finds those that are missing. */
 const TERMS: readonly (readonly [RegExp, string])[] = [
   [/ To write it anyway, use --force \(force: true\)/g, ''],
+  [/\. To skip the check, use --force \(force: true\)/g, ''],
   [/with --replace \(replace: true\)/g, 'with “Replace the keys below” in the review'],
   [/with --secret \(secret: true\), or with --no-secret \(secret: false\) to store plain text/g, 'as a secret'],
   [
