@@ -138,8 +138,11 @@ describe.each([
   it('is closed when it sends pings and reads no pongs', async () => {
     const socket = (await admitted()).pause();
     const pings = Buffer.concat(Array.from({ length: 400 }, () => frame(PING, 'x'.repeat(125))));
-    for (let count = 0; count < 1_000 && !socket.destroyed; count += 1)
+    for (let count = 0; count < 1_000 && !socket.destroyed; count += 1) {
       await new Promise((resolve) => socket.write(pings, resolve));
+      // If every read of the node ended within a frame, its limit on an unfinished message would close the socket too.
+      await nextTurn();
+    }
     expect(socket.destroyed).toBe(true);
   });
 });
