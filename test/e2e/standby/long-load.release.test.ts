@@ -2,6 +2,7 @@
 // @module-tag postgres
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@latchkey/sdk';
+import { Client } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { RENEWING, startFilled, TTL_MS } from './filled-pair.js';
 import { fillStore, FREQUENT_CHECKPOINTS, narrowLink } from './long-load.js';
@@ -212,7 +213,16 @@ with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python
     const reading =
       "SELECT FROM pg_stat_activity WHERE usename = user AND application_name IN ('latchkey n1', 'latchkey n1 claim') AND query LIKE '%COPY%'";
     await expect.poll(() => queryOnce(database.url, reading)).toHaveLength(1);
-    await queryOnce(database.url, 'UPDATE latchkey.identity SET owner = gen_random_uuid()');
-    expect(await renew(standby, id)).toBe(503);
+    // The change is committed under a renewal that waits for its row. A heartbeat that saw it first would end the process.
+    const rival = new Client(database.url);
+    await rival.connect();
+    onTestFinished(() => rival.end());
+    await rival.query('BEGIN; UPDATE latchkey.identity SET owner = gen_random_uuid()');
+    const renewal = renew(standby, id);
+    const waiting =
+      "SELECT FROM pg_stat_activity WHERE usename = user AND wait_event_type = 'Lock' AND query LIKE 'UPDATE%SET owner = $1 WHERE%'";
+    await expect.poll(() => queryOnce(database.url, waiting)).toHaveLength(1);
+    await rival.query('COMMIT');
+    expect(await renewal).toBe(503);
   });
 });
