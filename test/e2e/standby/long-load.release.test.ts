@@ -213,16 +213,19 @@ with Client(${JSON.stringify(options.endpoints)}) as client, client.lock("python
     const reading =
       "SELECT FROM pg_stat_activity WHERE usename = user AND application_name IN ('latchkey n1', 'latchkey n1 claim') AND query LIKE '%COPY%'";
     await expect.poll(() => queryOnce(database.url, reading)).toHaveLength(1);
-    // The change is committed under a renewal that waits for its row. A heartbeat that saw it first would end the process.
+    // The change is committed under a renewal that waits for its row.
     const rival = new Client(database.url);
     await rival.connect();
     onTestFinished(() => rival.end());
     await rival.query('BEGIN; UPDATE latchkey.identity SET owner = gen_random_uuid()');
-    const renewal = renew(standby, id);
+    // A heartbeat can still see it first. The process then steps down, and closes its clients' connections.
+    const renewal = renew(standby, id).catch(() => null);
     const waiting =
       "SELECT FROM pg_stat_activity WHERE usename = user AND wait_event_type = 'Lock' AND query LIKE 'UPDATE%SET owner = $1 WHERE%'";
     await expect.poll(() => queryOnce(database.url, waiting)).toHaveLength(1);
     await rival.query('COMMIT');
-    expect(await renewal).toBe(503);
+    const status = await renewal;
+    if (status === null) await standby.program.printed(/another process has claimed.*no longer active/);
+    else expect(status).toBe(503);
   });
 });
