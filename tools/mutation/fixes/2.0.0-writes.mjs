@@ -73,7 +73,7 @@ export const FIXES_2_0_WRITES = [
     find: 'if (entry !== null) this.tellPeers(() => noticeOf(entry));',
     replace:
       'if (entry !== null) for (const peer of this.parts.connectedPeers()) if (id.startsWith(peer)) this.parts.peers.notify(peer, noticeOf(entry));',
-    tests: ['test/e2e/live/concurrent-writes.test.ts', '--testNamePattern=cannot reach each other'],
+    tests: ['libs/node-service/src/config/write-check/write-order.test.ts'],
     undoes: { release: '2.0.0', fix: 'were invalid together' },
   },
   {
