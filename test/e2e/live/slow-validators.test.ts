@@ -25,17 +25,23 @@ it.each([100, 300, 500])('a burst through three nodes stores no invalid value if
   expect(keys.filter((key) => key.includes('/k')).length).toBeGreaterThan(2);
 });
 
-it('an invalid write does not pass behind one for which the validator hangs', async () => {
-  const fleet = await Fleet.start({ nodes: 3 });
-  await fleet.add({ validate: Limits.refine(async ({ bad, hangs }) => !bad && (!hangs || gate().passed)) });
-  const [one, other] = [await fleet.connectTo('n1'), await fleet.connectTo('n2')];
-  const first = one.config('app').set('limits/hangs', 1);
-  await fleet.pass(0);
-  const second = other.config('app').set('limits/bad', 1);
-  await fleet.finish(Promise.allSettled([first, second]));
-  await first;
-  await expect(second).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
-});
+it.each([0, 1])(
+  'an invalid write does not pass behind one for which the validator hangs, beside %i lax ones',
+  async (laxCount) => {
+    const fleet = await Fleet.start({ nodes: 3 });
+    const { client } = await fleet.add({
+      validate: Limits.refine(async ({ bad, hangs }) => !bad && (!hangs || gate().passed)),
+    });
+    if (laxCount > 0) await fleet.add({ client });
+    const [one, other] = [await fleet.connectTo('n1'), await fleet.connectTo('n2')];
+    const first = one.config('app').set('limits/hangs', 1);
+    await fleet.pass(0);
+    const second = other.config('app').set('limits/bad', 1);
+    await fleet.finish(Promise.allSettled([first, second]));
+    await first;
+    await expect(second).rejects.toMatchObject({ code: 'STRICT_REFUSED' });
+  },
+);
 
 it('a promotion whose question finds its reader busy is tried again', async () => {
   const fleet = await Fleet.start();

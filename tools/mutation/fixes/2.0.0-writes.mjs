@@ -140,6 +140,15 @@ export const FIXES_2_0_WRITES = [
     undoes: { release: '2.0.0', fix: 'were invalid together' },
   },
   {
+    id: 'lax-reader-speaks-for-a-busy-one',
+    breaks: 'an invalid write passes because another live object of the process has accepted it',
+    file: 'libs/node-service/src/config/write-check/poll-readers.ts',
+    find: 'answered.get(id)?.isSubsetOf(leaseIds) ?? true',
+    replace: '!answered.has(id)',
+    tests: ['test/e2e/live/slow-validators.test.ts', '--testNamePattern=lax ones'],
+    undoes: { release: '2.0.0', fix: 'asks the running readers first' },
+  },
+  {
     id: 'burst-is-checked-at-once',
     breaks: 'a burst of writes leaves the readers no time to refuse an invalid one',
     file: 'libs/node-service/src/config/write-check/check-queue.ts',

@@ -39,16 +39,17 @@ export type Poll = {
 export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: number): Promise<Poll> {
   const { reader: state, clock, questions, returning } = parts;
   const scheduler = schedulerOf(clock);
-  const [asked, heard, accepted] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  const busy = new Set<string>();
+  const [asked, accepted] = [new Set<string>(), new Set<string>()];
+  /** The instances of each kind in which a reader was busy, or has answered. */
+  const [busy, answered] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
   const accepting: Reply[] = [];
   const found: { rejection: Reply | null } = { rejection: null };
   let [pendingCount, wake] = [0, (): void => undefined];
   const terms = { deadlineMs, waitsForAbsent: returning.areReconnecting() };
   const hear = async (kind: Kind, reader: Reader, answer: Outcome): Promise<void> => {
     if (answer === null) return;
-    if (answer === 'busy') return void busy.add(kind.id);
-    heard.add(kind.id);
+    (answer === 'busy' ? busy : answered).getOrInsertComputed(kind.id, () => new Set()).add(reader.leaseId);
+    if (answer === 'busy') return;
     if (answer.verdict !== 'rejected') {
       accepted.add(kind.id);
       accepting.push({ reader, answer });
@@ -64,7 +65,7 @@ export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: 
     const share = Math.max(1, Math.min(INSTANCES_PER_KIND, Math.floor(QUESTIONS_PER_ROUND / kinds.length)));
     const due = kinds.flatMap((kind) =>
       kind.instances
-        .filter((each) => !asked.has(kind.id + leaseOf(each)) && !(heard.has(kind.id) && first.has(leaseOf(each))))
+        .filter((each) => !asked.has(kind.id + leaseOf(each)) && !(answered.has(kind.id) && first.has(leaseOf(each))))
         .slice(0, share)
         .flatMap((readers) => readers.map((reader) => ({ kind, reader }))),
     );
@@ -86,11 +87,13 @@ export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: 
         resolve();
       };
     });
-    if (pendingCount === 0 && kinds.every(({ id }) => heard.has(id)) && !isAwaited()) break;
+    if (pendingCount === 0 && kinds.every(({ id }) => answered.has(id)) && !isAwaited()) break;
   }
   // The open questions end at the deadline.
   if (pendingCount > 0 && found.rejection === null) await new Promise<void>((resolve) => (wake = resolve));
-  if (found.rejection === null && !busy.isSubsetOf(heard)) throw tooManyChecks();
+  // The readers of one instance may have different validators, so only another instance speaks for a busy one.
+  const isUnchecked = [...busy].some(([id, leaseIds]) => answered.get(id)?.isSubsetOf(leaseIds) ?? true);
+  if (found.rejection === null && isUnchecked) throw tooManyChecks();
   const unknown = kinds.flatMap(({ id, instances }) => (accepted.has(id) ? [] : (instances[0]?.[0] ?? [])));
   return { ...found, accepting, unknown };
 }
