@@ -63,7 +63,7 @@ export class Hooks<Value extends object> {
     for (const { value } of secrets) this.parts.readers.secrets.add(value);
     const secretPaths = secrets.map(({ key }) => (key === path ? '' : `/${key.slice(folderOf(path).length)}`));
     if (pace !== undefined) await pace();
-    return this.#validateInput(input, settings, secretPaths, hasTimeLimit);
+    return this.#validateInput(input, settings, secretPaths, { hasTimeLimit });
   }
 
   /** Finds out what a candidate does. The validator has already turned its `state` into `output`. */
@@ -80,7 +80,7 @@ export class Hooks<Value extends object> {
       const copy = copyOfJson(each);
       await pace();
       signal.throwIfAborted();
-      const outcome = await this.#validateInput(copy, masked, []).then(
+      const outcome = await this.#validateInput(copy, masked, [], { signal }).then(
         (result) => ({ input: each, output: result }),
         () => null,
       );
@@ -171,7 +171,7 @@ export class Hooks<Value extends object> {
     input: unknown,
     settings: ConfigState['settings'],
     secretPaths: readonly string[],
-    hasTimeLimit = false,
+    { hasTimeLimit = false, signal }: { readonly hasTimeLimit?: boolean; readonly signal?: AbortSignal },
   ): Promise<Value> {
     const { path, options, readers } = this.parts;
     const { validate, reveal } = options;
@@ -195,7 +195,7 @@ export class Hooks<Value extends object> {
         const call = this.#enter(() => validated(validate, given, path, secretPaths));
         // The wait for other validators does not count.
         return hasTimeLimit ? this.#inTime('validate', call) : call;
-      });
+      }, signal);
     const probe = hidden.length === 0 ? null : copyOfJson(input);
     const output = await run(input).catch((error: unknown) => {
       throw hidden.find(({ names }) => isViolationAt(error, `/${names.join('/')}`))?.error() ?? error;

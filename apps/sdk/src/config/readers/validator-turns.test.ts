@@ -18,3 +18,14 @@ it('pauses whenever its validators have blocked for 50 ms, and keeps their order
   await timers.advance(1);
   expect([events, await Promise.all(results)]).toEqual([[5], [49, 1, 30, 70, 5]]);
 });
+
+it('skips a call that was given up while it waited', async () => {
+  const timers = new VirtualClock({ isForSdk: true });
+  let nowMs = 0;
+  const turns = new ValidatorTurns({ clock: { nowMs: () => nowMs }, sleeps: new Sleeps(timers) }, () => undefined);
+  const late = new AbortController();
+  const outcomes = Promise.allSettled([1, 2].map(() => turns.run(async () => (nowMs += 50), late.signal)));
+  late.abort('too late');
+  await timers.advance(1);
+  expect(await outcomes).toMatchObject([{ value: 50 }, { reason: 'too late' }]);
+});

@@ -16,8 +16,9 @@ export class ValidatorTurns {
   ) {}
 
   /** @param validate must not throw synchronously */
-  run<Result>(validate: () => Promise<Result>): Promise<Result> {
-    if (this.#pause !== null) return this.#pause.then(() => this.run(validate));
+  run<Result>(validate: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+    if (signal?.aborted === true) return Promise.reject(signal.reason);
+    if (this.#pause !== null) return this.#pause.then(() => this.run(validate, signal));
     const { clock, sleeps } = this.parts;
     const startedAtMs = clock.nowMs();
     const result = validate();
