@@ -99,6 +99,11 @@ export type ProposeOptions = {
   readonly canWait?: (() => boolean) | undefined;
   /** For a command that combines several: how many it counts as towards `maxPendingProposals`. Default: 1. */
   readonly count?: number;
+  /**
+   * Called whenever the proposal is about to go to a leader, which appends it only in that term. If it returns false, the
+   * proposal fails as NO_LEADER.
+   */
+  readonly isCurrent?: (() => boolean) | undefined;
 };
 
 /**

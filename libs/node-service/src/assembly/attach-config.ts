@@ -65,6 +65,7 @@ export function attachConfig(
     secrets,
     order,
     writeCheck,
+    concurrent: asking.concurrent,
     auditForce: (command, origin, written) => auditForce({ ...core, reader }, command, { ...origin, written }),
   });
   return {

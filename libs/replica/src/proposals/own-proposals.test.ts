@@ -81,6 +81,16 @@ describe('a proposal is sent again', () => {
     expect([second, node.sendTo(N2, 2), node.sendTo(N3, 3)]).toEqual([first + 1, [], [first + 2]]);
   });
 
+  it('only while its caller takes it for current', async () => {
+    const node = new Origin();
+    let isCurrent = true;
+    const [first, second] = [node.propose(30, { isCurrent: () => isCurrent }), node.propose()];
+    expect(node.sendTo(N2, 2)).toEqual([first, second]);
+    node.own.refusedBy(N2, [first, second], 'notLeader');
+    isCurrent = false;
+    expect([node.sendTo(N3, 3), await node.fates()]).toEqual([[second + 2], ['NO_LEADER', 'pending']]);
+  });
+
   it('not for a refusal of an earlier process, or of a proposal that has not left', () => {
     const node = new Origin();
     const sent = node.propose();

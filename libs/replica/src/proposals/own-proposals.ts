@@ -112,7 +112,11 @@ export class OwnProposals<Outcome> {
   }
 
   /** @throws ReplicaError (as a rejection) TOO_LARGE, OVERLOADED at once; see `Replica.propose` */
-  propose(command: Uint8Array, nowMs: number, { canWait, count = 1 }: ProposeOptions = {}): Promise<Outcome> {
+  propose(
+    command: Uint8Array,
+    nowMs: number,
+    { canWait, isCurrent, count = 1 }: ProposeOptions = {},
+  ): Promise<Outcome> {
     if (command.byteLength > MAX_COMMAND_BYTES) return Promise.reject(tooLarge(command.byteLength));
     const { size, byteCount } = this.pending;
     const isFull = size >= this.options.maxPending || byteCount + command.byteLength > MAX_PENDING_BYTES;
@@ -138,6 +142,7 @@ export class OwnProposals<Outcome> {
         unknownAfterMs: Infinity,
         settled: false,
         canWait: canWait ?? null,
+        isCurrent,
         resolve,
         reject,
       };
@@ -155,6 +160,7 @@ export class OwnProposals<Outcome> {
     const taken: PendingProposal<Outcome>[] = [];
     const kept: PendingProposal<Outcome>[] = [];
     for (const proposal of this.unrouted) {
+      if (proposal.isCurrent?.() === false) this.pending.reject(proposal, noLeader());
       if (proposal.settled) continue;
       if (proposal.refusedInTerm >= view.term || !this.mayForward) {
         kept.push(proposal);

@@ -28,6 +28,8 @@ export type PendingProposal<Outcome> = {
   settled: boolean;
   /** See `ProposeOptions.canWait`; null if it must not be deferred. */
   readonly canWait: (() => boolean) | null;
+  /** See `ProposeOptions.isCurrent`. */
+  readonly isCurrent: (() => boolean) | undefined;
   readonly resolve: (outcome: Outcome) => void;
   readonly reject: (error: Error) => void;
 };

@@ -72,7 +72,7 @@ export class Proposer {
   private add(batch: CommandBatch, options?: ProposeOptions): Promise<BatchResult> {
     const weight = batch.commands.reduce(addWeight, 0);
     if (this.groupWeight + weight > MAX_GROUP_WEIGHT || this.callers.length === MAX_GROUP_BATCHES) this.flush();
-    if (weight > MAX_GROUP_WEIGHT || !this.group.add(batch)) {
+    if (weight > MAX_GROUP_WEIGHT || options?.isCurrent !== undefined || !this.group.add(batch)) {
       this.flush();
       return this.replica().propose(encodeCommandBatch(batch, this.version.current), options);
     }

@@ -48,7 +48,8 @@ function world(readBarrier = async (): Promise<unknown> => undefined) {
     checker: new SchemaChecker({ reader, sealer, jobs, scheduler }),
     secrets,
     order: new SessionOrder(clock),
-    writeCheck: { refusals: () => [], ended: () => undefined },
+    writeCheck: { refusals: () => [] },
+    concurrent: { optionsOf: () => ({}), ended: () => false },
     auditForce: async () => undefined,
   });
   const limit = (maximum: number, prefix = 'max', more: object = {}): void => {

@@ -20,6 +20,7 @@ import { withinNamespace, type SchemaFindings } from '../settings/schema-finding
 import type { SessionOrder } from './session-order.js';
 import type { SecretWrites } from '../secrets/secret-writes.js';
 import { changeCommandOf, skippedCheckOf } from '../settings/config-command.js';
+import type { ConcurrentWrites } from '../write-check/concurrent-writes.js';
 import { maySetOrDelete } from '../write-check/intended-writes.js';
 import type { WriteCheck } from '../write-check/write-check.js';
 import { sweepsSettings } from '../secrets/secret-puts.js';
@@ -31,7 +32,8 @@ type Parts = {
   readonly checker: SchemaChecker;
   readonly secrets: SecretWrites;
   readonly order: SessionOrder;
-  readonly writeCheck: Pick<WriteCheck, 'refusals' | 'ended'>;
+  readonly writeCheck: Pick<WriteCheck, 'refusals'>;
+  readonly concurrent: Pick<ConcurrentWrites, 'optionsOf' | 'ended'>;
   readonly auditForce: (command: Command, origin: CommandOrigin, written: string) => Promise<void>;
 };
 /** One item for each command. `checked` is what goes into the log. */
@@ -41,7 +43,7 @@ type Validated = {
   readonly checked: readonly Command[];
 };
 
-/** How often a write is tried while its schemas keep changing between validation and apply. */
+/** How often a write is tried while its schemas or the leader keep changing between validation and apply. */
 const MAX_ATTEMPTS = 8;
 const NO_ORIGIN: CommandOrigin = { type: 'none' };
 const NO_CHANGE = changeCommandOf({ namespace: '', changes: [] });
@@ -170,12 +172,20 @@ export class ValidatingProposer {
     const validating = caughtUp
       .then(() => this.validate(commands, origin))
       .then((validated) => this.reviewed(validated, origin, commands));
-    const propose = ({ checked }: Validated): Promise<BatchResult> => this.proposer.propose(checked, origin);
-    const result = await (
-      origin.type === 'session'
+    const { concurrent } = this.parts;
+    const propose = ({ checked }: Validated): Promise<BatchResult> =>
+      this.proposer.propose(checked, origin, concurrent.optionsOf(commands));
+    let result: BatchResult;
+    try {
+      result = await (origin.type === 'session'
         ? this.order.inTurn(origin.leaseId, validating, propose, caughtUp)
-        : validating.then(propose)
-    ).finally(() => this.parts.writeCheck.ended(commands));
+        : validating.then(propose));
+    } catch (failure) {
+      const isOutdated = concurrent.ended(commands, failure);
+      if (isOutdated && attemptsLeft > 1) return this.attempt(commands, origin, attemptsLeft - 1);
+      throw failure;
+    }
+    concurrent.ended(commands);
     const { prepared, checks } = await validating;
     const outcomes = result.outcomes.map((outcome, index): Outcome | ExplainedRefusal =>
       outcome.type === 'refused'

@@ -60,11 +60,18 @@ export function attachRollouts(
   const isEnabled = (): boolean => node.clusterVersion.current >= BEHAVIOURS.release2;
   const acceptanceCalls = new AcceptanceCalls({ ...calling, acceptances, returning, isEnabled });
   const readBarrier = (): Promise<unknown> => node.replica.readBarrier();
-  const leaderId = (): NodeId | null => node.replica.status().leaderId;
+  const order = new WriteOrder({
+    ...calling,
+    ...identity,
+    readBarrier,
+    leadership: () => node.replica.status(),
+    // By the end of the barrier, the leader has appended what it had received.
+    commitAll: () => readBarrier().then(() => proposer.propose([])),
+  });
   const asking = {
     returning,
     questions: new Questions({ ...calling, ...identity }),
-    concurrent: new ConcurrentWrites(new WriteOrder({ ...calling, ...identity, leaderId, readBarrier }), clock),
+    concurrent: new ConcurrentWrites(order, clock),
   };
   const advancing = { ...asking, reader, clock, readBarrier, propose: proposer.propose.bind(proposer) };
   const driver = new RolloutDriver({

@@ -1,3 +1,4 @@
+import type { ProposeOptions } from '@latchkey/replica';
 import { schedulerOf, type Steps } from '@latchkey/scheduler';
 import { runningWithId, type Command, type CommandOrigin, type RunningRollout } from '@latchkey/state-machine';
 import { bytesOfText } from '../../wire/key-text.js';
@@ -12,7 +13,11 @@ import { kindsOf, viewsOf } from '../write-check/reader-kinds.js';
 type Parts = PollParts & {
   readonly concurrent: ConcurrentWrites;
   readonly readBarrier: () => Promise<unknown>;
-  readonly propose: (commands: readonly Command[], origin?: CommandOrigin) => Promise<unknown>;
+  readonly propose: (
+    commands: readonly Command[],
+    origin?: CommandOrigin,
+    options?: ProposeOptions,
+  ) => Promise<unknown>;
 };
 type Advance = Extract<Command, { readonly type: 'rolloutAdvance' }>;
 
@@ -23,20 +28,22 @@ type Advance = Extract<Command, { readonly type: 'rolloutAdvance' }>;
 export async function proposeAdvance(parts: Parts, command: Advance): Promise<unknown> {
   const running = runningWithId(parts.reader.rollouts, command.id);
   if (running === undefined || !mayPromote(running, command)) return parts.propose([command]);
+  let failure: unknown;
   try {
     const rejection = await rejectionOf(parts, running, command);
-    if (rejection === null) return await parts.propose([command]);
+    if (rejection === null) return await parts.propose([command], undefined, parts.concurrent.optionsOf(command));
     const { leaseId, credential } = rejection.reader;
     const reason = bytesOfText(rejection.answer.reason ?? '');
     // As the instance's own report, because its grants decide who may read the reason.
     const report = { type: 'rolloutReport', id: command.id, leaseId, verdict: 'rejected', reason } as const;
     return await parts.propose([report], { type: 'none', credential });
   } catch (error) {
+    failure = error;
     // Other writes keep the readers busy. The phase goes on, so the driver asks again.
     if (error instanceof WireError && error.body.code === 'OVERLOADED') return null;
     throw error;
   } finally {
-    parts.concurrent.ended(command);
+    parts.concurrent.ended(command, failure);
   }
 }
 

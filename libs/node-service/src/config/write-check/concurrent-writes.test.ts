@@ -10,11 +10,18 @@ const VIEW: Reader = Object({ prefixes: [APP], path: '', isLayered: false });
 
 function started() {
   const [clock, self] = [new VirtualClock(), nodeId('n1')];
-  const peers = Object({ onNotice: () => undefined, onAnnounced: () => undefined, of: () => null });
-  const parts = { nodeId: self, clock, peers, connectedPeers: () => [], leaderId: () => self };
+  const peers = Object({ onNotice: () => undefined, of: () => null });
+  const parts = {
+    nodeId: self,
+    clock,
+    peers,
+    connectedPeers: () => [],
+    leadership: () => ({ currentTerm: 1, leaderId: self }),
+  };
+  const atOnce = async () => undefined;
   return {
     clock,
-    writes: new ConcurrentWrites(new WriteOrder({ ...parts, readBarrier: async () => undefined }), clock),
+    writes: new ConcurrentWrites(new WriteOrder({ ...parts, readBarrier: atOnce, commitAll: atOnce }), clock),
   };
 }
 

@@ -1,9 +1,9 @@
 import { MAX_WRITE_WAIT_MS } from '@latchkey/contracts';
-import type { Clock } from '@latchkey/replica';
+import { ReplicaError, type Clock, type ProposeOptions } from '@latchkey/replica';
 import { namesOf, type Reader } from '@latchkey/state-machine';
 import { tooManyChecks } from './check-queue.js';
 import type { Layers } from './intended-writes.js';
-import { byPlace, type Entry, type WriteOrder } from './write-order.js';
+import { unordered, type Entry, type WriteOrder } from './write-order.js';
 
 /** In base64, a question must fit into a message between nodes. A reader that does not get it would count as silent. */
 const MAX_QUESTION_BYTES = 2.5 * 1024 * 1024;
@@ -11,7 +11,11 @@ const BYTES_PER_KEY = 16;
 
 /** One write's knowledge of the others, while it is checked. */
 export type Turn = {
-  /** The write, laid over the earlier ones that readers may not have yet. @throws WireError if they are too large together */
+  /**
+   * The write, laid over this node's earlier ones that readers may not have yet. Those of other nodes may be stored after it, so
+   * it must be valid without them too.
+   * @throws WireError if they are too large together
+   */
   readonly withOthers: () => Layers;
   /**
    * Takes the write's place among those of all nodes, and gives the objection to it, or null.
@@ -20,7 +24,13 @@ export type Turn = {
   readonly decide: <Objection>(ask: (layers: Layers) => Promise<Objection | null>) => Promise<Objection | null>;
 };
 
-type Proposal = { readonly ids: string[]; readonly listeners: ((other: Entry) => void)[] };
+type Proposal = {
+  readonly ids: string[];
+  readonly listeners: ((other: Entry) => void)[];
+  readonly isCurrent: () => boolean;
+};
+
+const byPlace = (one: Entry, other: Entry): number => one.ticket - other.ticket;
 
 /**
  * Two writes that a reader accepts one by one may be invalid together, as a higher minimum and a lower maximum are. So
@@ -47,13 +57,13 @@ export class ConcurrentWrites {
     const matters = ({ layers }: Entry): boolean =>
       !replaces(own, layers) && touched.some((view) => touches(layers, view));
     const { order, clock } = this;
-    const { connectionCount } = order;
     const others = order.open().filter(matters);
-    const { ids = [], listeners = [] } = this.proposals.get(proposal) ?? {};
-    this.proposals.set(proposal, { ids, listeners });
+    const { missCount } = order;
+    const begun = (): Proposal => ({ ids: [], listeners: [], isCurrent: order.tenure() });
+    const { ids, listeners, isCurrent } = this.proposals.getOrInsertComputed(proposal, begun);
     listeners.push((other) => matters(other) && others.push(other));
     let asked: readonly Entry[] = [];
-    let isEarlier = ({ state }: Entry): boolean => state === 'accepted';
+    let isEarlier = (each: Entry): boolean => each.state === 'accepted' && order.isOwn(each);
     const earlier = (): readonly Entry[] => others.filter(isEarlier).sort(byPlace);
     const withOthers = (): Layers =>
       (asked = earlier()).length === 0 ? own : merged([...asked.map(({ layers }) => layers), own]);
@@ -63,12 +73,12 @@ export class ConcurrentWrites {
       ids.push(id);
       const entry = await order.place(id, own);
       // One with a higher ticket has been accepted only if it did not wait for this one.
-      const accepted = new Set(earlier());
+      const accepted = new Set(others.filter(({ state }) => state === 'accepted'));
       isEarlier = (each) => accepted.has(each) || (each.state !== 'refused' && byPlace(each, entry) < 0);
       let objection: Awaited<ReturnType<typeof ask>> = null;
       const deadlineMs = clock.nowMs() + MAX_WRITE_WAIT_MS;
-      // While a connection was down, a write may have been stored that this node has never heard of.
-      for (let mayHaveMissed = order.connectionCount !== connectionCount; ; mayHaveMissed = false) {
+      for (let mayHaveMissed = order.missCount !== missCount; ; mayHaveMissed = false) {
+        if (!isCurrent()) throw unordered();
         const now = earlier();
         if (!mayHaveMissed && now.length === asked.length && now.every((each, at) => each === asked[at])) break;
         objection = await ask(withOthers());
@@ -82,10 +92,21 @@ export class ConcurrentWrites {
     return { withOthers, decide };
   }
 
-  /** The proposal is stored, or has failed. */
-  ended(proposal: object): void {
-    for (const id of this.proposals.get(proposal)?.ids ?? []) this.order.end(id);
+  /** Keeps the proposal from every leader but the one that has placed its writes. */
+  optionsOf(proposal: object): ProposeOptions {
+    const { ids = [], isCurrent } = this.proposals.get(proposal) ?? {};
+    return ids.length === 0 ? {} : { isCurrent };
+  }
+
+  /** The proposal is stored, or has failed. Returns whether it has failed only because its check is outdated. */
+  ended(proposal: object, failure?: unknown): boolean {
+    const { ids = [], isCurrent } = this.proposals.get(proposal) ?? {};
+    const code = failure instanceof ReplicaError ? failure.code : null;
     this.proposals.delete(proposal);
+    for (const id of ids)
+      if (code === 'OUTCOME_UNKNOWN') this.order.abandon(id);
+      else this.order.end(id);
+    return code === 'NO_LEADER' && isCurrent?.() === false;
   }
 
   private async within(deadlineMs: number, work: Promise<unknown>): Promise<void> {

@@ -64,7 +64,7 @@ export class WriteCheck {
 
   /**
    * Gives the refusal of each command, or null. Synchronous if nobody reads what they write. Call it after a read barrier.
-   * @param proposal must be passed to `ended` afterwards
+   * @param proposal must be passed to `ConcurrentWrites.ended` afterwards
    */
   refusals(
     commands: readonly (Command | null)[],
@@ -79,10 +79,6 @@ export class WriteCheck {
     return this.viewsOf(layers).length === 0 && this.ownObjections(layers, may).length === 0
       ? []
       : this.judgeAll(due, may, proposal);
-  }
-
-  ended(proposal: object): void {
-    this.parts.concurrent.ended(proposal);
   }
 
   private async judgeAll(
