@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { Agent, request, type IncomingMessage } from 'node:http';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { connect, type ConnectOptions, type Latchkey } from '@latchkey/sdk';
 import { CORES } from '../../../apps/sdk/src/client-internals.js';
@@ -204,10 +205,17 @@ describe('an identity over its request rate', () => {
     expect(await codes(SERVICE_PROBE.id)).toContain('TOO_MANY');
   });
 
-  it('is slowed down by the SDK, which applies each write once', async () => {
+  it('is slowed down by the SDK, which applies each write once and in order', async () => {
     const sdk = await sdkClient(await tokenOf('sdk-rate'));
-    const count = 2 * MAX.requestRate;
-    await times(count, (position) => sdk.kv.put('sdk-rate', String(position)));
+    const count = 3 * MAX.requestRate;
+    const writes = [];
+    for (let position = 0; position < count; position += 1) {
+      // Later calls come while earlier ones wait, and find room in the rate.
+      if (position > 2 * MAX.requestRate) await sleep(10);
+      writes.push(sdk.kv.put('sdk-rate', String(position)));
+    }
+    const revisions = (await Promise.all(writes)).map(({ revision }) => revision);
+    expect(revisions).toEqual(revisions.toSorted((one, other) => one - other));
     expect(await sdk.kv.get('sdk-rate')).toMatchObject({ version: count });
   });
 

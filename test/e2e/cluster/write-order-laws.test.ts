@@ -15,50 +15,61 @@ const WRITES: ((client: Latchkey, key: string, count: number) => Promise<{ revis
   (client, key, count) => client.config('app').set(`limits/${key}`, count),
 ];
 
-it.each(SEEDS)("stores each client's writes in the order of its calls, in history %i", async (seed) => {
-  const random = seededRandom(seed, 'write order');
-  const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)] ?? expect.fail();
-  const links = slowLinks();
-  const fleet = await Fleet.start({ nodes: 3 });
-  const { cluster } = fleet;
-  await fleet.add();
-  const clients = [await fleet.connectTo(pick(cluster.nodeIds)), await fleet.finish(cluster.connect())];
-  const writes = clients.map((): Promise<number | null>[] => []);
-  let killed: string | null = null;
-  const repair = async () => {
-    links.release();
-    await fleet.finish(cluster.heal());
-    if (killed !== null) await fleet.finish(cluster.restart(killed));
-    killed = null;
-  };
-  const faults = [
-    async () => void (killed = await cluster.killLeader()),
-    () => cluster.partition([pick(cluster.nodeIds)]),
-    () => cluster.partition(pick(clients)),
-    () => {
-      const slow = pick(cluster.nodeIds);
-      links.hold((_to, from) => from === slow);
-    },
-  ];
+/** Of one namespace. All but the first plan first. */
+const PLANNED: typeof WRITES = [
+  (client, key, count) => client.config('app').set(`limits/${key}`, count),
+  (client, key, count) => client.config('app').set(`limits/${key}`, count, { replace: true }),
+  (client, key, count) => client.config('app').apply([{ key: `limits/${key}`, value: count }], { strict: true }),
+];
+const HISTORIES = SEEDS.flatMap((seed) => [[seed, 'plain', WRITES] as const, [seed, 'planned', PLANNED] as const]);
 
-  for (let step = 0; step < STEPS; step += 1) {
-    if (step % 20 === 0) await repair();
-    for (const [at, client] of clients.entries())
-      for (let left = pick([0, 1, 3]); left > 0; left -= 1)
-        writes[at]?.push(
-          pick(WRITES)(client, `k${at}`, step * 10 + left).then(
-            ({ revision }) => revision,
-            () => null,
-          ),
-        );
-    if (step % 20 === 5) void Promise.resolve(pick(faults)()).catch(() => null);
-    await fleet.pass(pick([0, 1, 10, 100, 400]));
-  }
-  await repair();
+it.each(HISTORIES)(
+  "stores each client's writes in the order of its calls, in history %i of %s writes",
+  async (seed, _name, kinds) => {
+    const random = seededRandom(seed, 'write order');
+    const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)] ?? expect.fail();
+    const links = slowLinks();
+    const fleet = await Fleet.start({ nodes: 3 });
+    const { cluster } = fleet;
+    await fleet.add();
+    const clients = [await fleet.connectTo(pick(cluster.nodeIds)), await fleet.finish(cluster.connect())];
+    const writes = clients.map((): Promise<number | null>[] => []);
+    let killed: string | null = null;
+    const repair = async () => {
+      links.release();
+      await fleet.finish(cluster.heal());
+      if (killed !== null) await fleet.finish(cluster.restart(killed));
+      killed = null;
+    };
+    const faults = [
+      async () => void (killed = await cluster.killLeader()),
+      () => cluster.partition([pick(cluster.nodeIds)]),
+      () => cluster.partition(pick(clients)),
+      () => {
+        const slow = pick(cluster.nodeIds);
+        links.hold((_to, from) => from === slow);
+      },
+    ];
 
-  for (const own of writes) {
-    const revisions = (await fleet.finish(Promise.all(own))).filter((each) => each !== null);
-    expect(revisions.length).toBeGreaterThan(own.length / 2);
-    expect(revisions.filter((revision, at) => revision <= (revisions[at - 1] ?? 0))).toEqual([]);
-  }
-});
+    for (let step = 0; step < STEPS; step += 1) {
+      if (step % 20 === 0) await repair();
+      for (const [at, client] of clients.entries())
+        for (let left = pick([0, 1, 3]); left > 0; left -= 1)
+          writes[at]?.push(
+            pick(kinds)(client, `k${at}`, step * 10 + left).then(
+              ({ revision }) => revision,
+              () => null,
+            ),
+          );
+      if (step % 20 === 5) void Promise.resolve(pick(faults)()).catch(() => null);
+      await fleet.pass(pick([0, 1, 10, 100, 400]));
+    }
+    await repair();
+
+    for (const own of writes) {
+      const revisions = (await fleet.finish(Promise.all(own))).filter((each) => each !== null);
+      expect(revisions.length).toBeGreaterThan(own.length / 2);
+      expect(revisions.filter((revision, at) => revision <= (revisions[at - 1] ?? 0))).toEqual([]);
+    }
+  },
+);

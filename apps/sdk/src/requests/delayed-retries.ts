@@ -1,6 +1,6 @@
 import { backoffDelayMs } from '../waiting/backoff.js';
 import type { Clock, Timer } from '../ports/clock.js';
-import type { PendingRequest } from './pending-request.js';
+import { byRank, type PendingRequest } from './pending-request.js';
 import { throttleDelayMs } from '../errors/latchkey-error.js';
 
 export const RETRY_BACKOFF = { baseMs: 10, maxMs: 250 };
@@ -34,7 +34,7 @@ export class DelayedRetries {
     const waitedSeconds = this.#delayMs / 1_000;
     const nowMs = this.clock.nowMs();
     const due: PendingRequest[] = [];
-    for (const pending of this.take()) {
+    for (const pending of [...this.take()].sort(byRank)) {
       const perSecond = throttleDelayMs(pending.lastError) === null ? null : Number(pending.lastError?.details['max']);
       if (perSecond !== null && (pending.cancelled || pending.deadlineMs <= nowMs)) continue;
       if (perSecond !== null && due.length > perSecond * waitedSeconds) this.add(pending);

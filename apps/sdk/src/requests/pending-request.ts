@@ -23,6 +23,8 @@ export type PendingRequest = {
    * follow-up that is still waiting.
    */
   id: number;
+  /** Its place among the calls: the id that it had before it was acknowledged while it waited. */
+  rank: number;
   readonly kind: OperationKind;
   request: ClientRequest;
   /** The request's estimated size in a frame. */
@@ -65,6 +67,7 @@ export function newPendingRequest(
 ): PendingRequest {
   return {
     id: 0,
+    rank: 0,
     kind: OPERATIONS[request.op].kind,
     request,
     bytes: requestSize(request),
@@ -106,11 +109,14 @@ export function abandonmentError(pending: PendingRequest, why: string, endpoints
   return new UnavailableError(`${op}: ${why} (${lastAnswer}); request not executed`, { cause, details });
 }
 
-/**
- * Whether the request was refused for its rate and certainly not executed, so that it may be sent again under a new id.
- */
+/** Whether no attempt has taken effect or still can, so that the request may be sent under a new id. */
+export function isUnexecuted({ sent, maybeDone }: PendingRequest): boolean {
+  return !sent && !maybeDone;
+}
+
+/** Whether the request was refused for its rate, and certainly not executed. */
 export function isThrottled(pending: PendingRequest): boolean {
-  return !pending.sent && !pending.maybeDone && throttleDelayMs(pending.lastError) !== null;
+  return isUnexecuted(pending) && throttleDelayMs(pending.lastError) !== null;
 }
 
 /** The error for a refused request. A refusal says nothing about an earlier attempt whose response was lost. */
@@ -120,8 +126,8 @@ export function refusalError(pending: PendingRequest, error: LatchkeyError): Err
   return new OutcomeUnknownError(`${pending.request.op}: ${message}`, { cause: error });
 }
 
-export function byId(a: PendingRequest, b: PendingRequest): number {
-  return a.id - b.id;
+export function byRank(a: PendingRequest, b: PendingRequest): number {
+  return a.rank - b.rank;
 }
 
 export function cancelledError(): LatchkeyError {

@@ -11,10 +11,11 @@ import { DelayedRetries } from './delayed-retries.js';
 import { DeadlineSweep } from './deadline-sweep.js';
 import { FollowUps } from './follow-ups.js';
 import { buildFrames } from './frame-builder.js';
+import { IdWindow } from './id-window.js';
 import { LargeRequests } from './large-requests.js';
 import { isOutsideWindow, needsLeader, SERVICE_PROBE } from './operation-traits.js';
 import { dueMsOf, newPendingRequest, type PendingRequest } from './pending-request.js';
-import { abandonmentError, byId, cancelledError, isThrottled, isWrite, refusalError } from './pending-request.js';
+import { abandonmentError, byRank, cancelledError, isWrite, refusalError } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
 import { isFullFor, MAX_ID_WINDOW, tooManyPending } from './request-limits.js';
 import type { Call, CallOptions, ExactRequest, RequestPort } from './request-port.js';
@@ -38,20 +39,14 @@ export class RequestPipeline implements RequestPort {
   lastRefusal: string | undefined;
   readonly order = new WriteOrder();
   readonly #pending = new UnansweredRequests();
-  /** The requests to send, in order of ids. */
+  /** The requests to send, in the order of the calls. */
   #outbox: PendingRequest[] = [];
   /** Whether a request in the outbox may be sent despite a full window. If not, the long remainder is not scanned. */
   #looksBeyondWindow = false;
   readonly #delayed: DelayedRetries;
   readonly #followUps = new FollowUps();
   readonly #holds = new WriteHolds(() => this.#scheduleFlush());
-  #lastId = 0;
-  #acknowledgedThrough = 0;
-  /**
-   * Up to this id, only writes hold back the acknowledgement. A follow-up must supersede everything before it, and a
-   * session that is full of outcomes must forget some.
-   */
-  #settledThrough = 0;
+  readonly #ids = new IdWindow(this.#pending, this.order.awaitsEarlier);
   #session: string | null = null;
   #connected = false;
   #flushDeferred = false;
@@ -105,7 +100,7 @@ export class RequestPipeline implements RequestPort {
 
   /** Keeps all unsent writes back, or only those that are made from now on, until the returned function is called. */
   holdWrites(which: 'all' | 'later'): () => void {
-    return this.#holds.add(which === 'all' ? 0 : this.#lastId);
+    return this.#holds.add(which === 'all' ? 0 : this.#ids.lastId);
   }
 
   connected(): void {
@@ -131,7 +126,7 @@ export class RequestPipeline implements RequestPort {
       else again.push(pending);
     }
     this.#delayed.take();
-    this.#outbox = again;
+    this.#outbox = again.sort(byRank);
     this.#looksBeyondWindow = true;
   }
 
@@ -213,16 +208,16 @@ export class RequestPipeline implements RequestPort {
     const pending = newPendingRequest(request, options, { deadlineMs, resolve, reject });
     if (pending.kind === 'sessionWrite') this.parts.sessionNeeded?.();
     if (options.afterAllEarlier === true) {
-      this.#settledThrough = this.#lastId;
-      this.#followUps.add({ pending, after: this.#lastId });
+      this.#ids.settleThrough(this.#ids.lastId);
+      this.#followUps.add({ pending, after: this.#ids.lastId });
     } else this.#admit(pending);
     this.#scheduleFlush();
     return pending;
   }
 
   #admit(pending: PendingRequest): void {
-    pending.id = ++this.#lastId;
-    this.#pending.add(pending);
+    this.#ids.add(pending);
+    pending.rank = pending.id;
     this.#outbox.push(pending);
     if (isOutsideWindow(pending.request)) this.#looksBeyondWindow = true;
     this.#deadlines.add(pending.deadlineMs);
@@ -252,28 +247,26 @@ export class RequestPipeline implements RequestPort {
         if (body.code === 'INTERNAL') pending.internalErrors += 1;
         if (body.retry === 'onlyIfIdempotent') pending.maybeDone = true;
         if (body.code === 'UNAVAILABLE') this.#unavailable.note(body.message);
-        // It may be acknowledged and get a new id, so no write can name it.
-        if (isThrottled(pending)) this.order.remove(pending);
         if (body.code !== 'TOO_MANY') this.#large.failed(pending);
         else if (pending.request === SERVICE_PROBE) this.#large.stopHolding();
-        if (body.code === 'TOO_MANY') this.#settledThrough = Math.max(this.#settledThrough, pending.id - 1);
+        if (body.code === 'TOO_MANY') this.#ids.settleThrough(pending.id - 1);
         // The node has as many lock waiters as it allows, maybe for hours, and this request would keep all others out
         // of the window. It gets a new id only once this one is acknowledged. Otherwise a copy that is still in flight
         // could take the lock a second time, unnoticed.
-        if (body.code === 'OVERLOADED' && pending.request.op === 'acquire')
-          this.#settledThrough = Math.max(this.#settledThrough, pending.id);
+        if (body.code === 'OVERLOADED' && pending.request.op === 'acquire') this.#ids.settleThrough(pending.id);
         this.#delayed.add(pending);
         return;
       case 'retryUnderNewSession': {
         const refused = pending.session;
         pending.session = null;
         this.#outbox.push(pending);
-        this.#outbox.sort(byId);
+        this.#outbox.sort(byRank);
         if (refused !== null) this.parts.sessionRefused(refused);
         return;
       }
       case 'retryUnderNewId':
-        this.#renumber(pending);
+        this.#ids.renumber(pending);
+        pending.rank = pending.id;
         this.#outbox.push(pending);
         return;
       case 'outcomeUnknown':
@@ -298,7 +291,7 @@ export class RequestPipeline implements RequestPort {
   #retryDelayed(): void {
     const delayed = this.#delayed.takeDue();
     if (delayed.length > 0) {
-      this.#outbox = [...delayed, ...this.#outbox].sort(byId);
+      this.#outbox = [...delayed, ...this.#outbox].sort(byRank);
       this.#looksBeyondWindow = true;
     }
     this.#scheduleFlush();
@@ -316,7 +309,7 @@ export class RequestPipeline implements RequestPort {
     if (!this.#connected || (outbox.length === 0 && this.#followUps.size === 0)) return;
     if (this.#large.awaitLeader()) return;
     const isHeld = this.#large.hold();
-    const acknowledgedThrough = this.#advanceAcknowledged();
+    const acknowledgedThrough = this.#ids.advance();
     if (this.#followUps.size > 0) for (const due of this.#followUps.takeDue(acknowledgedThrough)) this.#admit(due);
     const windowEnd = acknowledgedThrough + MAX_ID_WINDOW;
     const ready: PendingRequest[] = [];
@@ -325,7 +318,7 @@ export class RequestPipeline implements RequestPort {
     for (; next < outbox.length; next += 1) {
       const pending = outbox[next];
       if (pending === undefined || !this.#pending.has(pending.id)) continue;
-      const isBeyondWindow = pending.id > windowEnd;
+      const isBeyondWindow = pending.rank > windowEnd;
       if (isBeyondWindow && !this.#looksBeyondWindow) break;
       const mayLeave = (!isBeyondWindow || isOutsideWindow(pending.request)) && isHeld?.(pending) !== true;
       if (mayLeave && !this.#holds.covers(pending) && this.#makeReady(pending)) ready.push(pending);
@@ -336,49 +329,17 @@ export class RequestPipeline implements RequestPort {
     for (const frame of buildFrames(acknowledgedThrough, ready, this.order.toSend)) this.parts.send(frame);
   };
 
-  /** Marks as sent; false while it has to wait for a session or an earlier write. */
+  /** Marks as sent; false while it has to wait for a session, an earlier write or a new id. */
   #makeReady(pending: PendingRequest): boolean {
     if (this.order.mustWait(pending, this.#session)) return false;
     if (pending.kind === 'sessionWrite' && pending.session === null) {
       if (this.#session === null) return false;
       pending.session = this.#session;
     }
-    // Acknowledged while it waited (see #advanceAcknowledged), and now to be sent again.
-    if (pending.id <= this.#acknowledgedThrough && isWrite(pending)) this.#renumber(pending);
+    if (!this.#ids.renew(pending)) return false;
     if (pending.refresh !== null) pending.request = pending.refresh(this.parts.clock.nowMs());
     pending.sent = true;
     return true;
-  }
-
-  #renumber(pending: PendingRequest): void {
-    this.#pending.delete(pending);
-    pending.id = ++this.#lastId;
-    this.#pending.add(pending);
-  }
-
-  /**
-   * Returns the id up to which every request has its response, except acquires that wait on a node. They may wait for
-   * hours, and would keep the node from forgetting all later outcomes. If one of them must be sent again, it gets a new
-   * id and finds its queue entry by its lease.
-   */
-  #advanceAcknowledged(): number {
-    let through = this.#acknowledgedThrough;
-    while (through < this.#lastId) {
-      const next = this.#pending.get(through + 1);
-      if (next !== undefined && !this.#mayPassOver(next)) break;
-      through += 1;
-    }
-    this.#acknowledgedThrough = through;
-    return through;
-  }
-
-  #mayPassOver(pending: PendingRequest): boolean {
-    // It must not keep a release out of the window.
-    if (isThrottled(pending)) return true;
-    const isAcquire = pending.request.op === 'acquire';
-    if (pending.id <= this.#settledThrough) return isAcquire || !isWrite(pending);
-    // A recent waiting acquire blocks no other request, and is better sent again under its own id.
-    return isAcquire && pending.sent && this.#lastId - pending.id >= MAX_ID_WINDOW / 2;
   }
 
   #expire(nowMs: number): number {

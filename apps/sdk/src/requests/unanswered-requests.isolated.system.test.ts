@@ -10,6 +10,7 @@ const MAX_STEPS = 400;
 
 const requestOf = (id: number): PendingRequest => ({
   id,
+  rank: id,
   kind: 'read',
   request: { op: 'get', key: 'k' },
   bytes: 0,

@@ -1,8 +1,9 @@
 import type { ClientRequest } from '@latchkey/contracts';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { A_MOMENT_MS, ClientWorld, NODE_1, track } from '../test-support/client-world.js';
 import { refusal } from '../test-support/fake-store.js';
 import { ACQUIRE, BACKOFF_MS, GET, PipelineWorld, PUT, RELEASE, THROTTLED } from '../test-support/pipeline-world.js';
+import { MAX_ID_WINDOW } from './request-limits.js';
 
 const UNKNOWN_FIELD = refusal('INVALID_ARGUMENT', { field: 'follows' });
 
@@ -76,11 +77,105 @@ it('repeats the writes of an old session together', async () => {
   expect(await sent(world)).toEqual(['1', '2 after 1']);
 });
 
-it('lets writes pass one that is over the rate limit', async () => {
+it('keeps writes behind one that is over the rate limit, but no release', async () => {
   const world = calling(PUT);
   await world.respond(1, THROTTLED);
-  world.call(PUT);
-  expect(await sent(world)).toEqual(['1', '2']);
+  for (let count = 0; count < MAX_ID_WINDOW + 10; count += 1) world.call(PUT);
+  world.call(RELEASE);
+  const releaseId = MAX_ID_WINDOW + 12;
+  expect(await sent(world)).toEqual(['1', `${releaseId}`]);
+  await world.respond(releaseId);
+  const again = await sent(world, 100 + BACKOFF_MS);
+  expect(again.slice(0, 2)).toEqual([`${releaseId + 1}`, `${releaseId + 2} after ${releaseId + 1}`]);
+  expect(again).toHaveLength(MAX_ID_WINDOW);
+});
+
+it('acknowledges a write that is over the rate limit only once no write in flight names it', async () => {
+  const world = calling(PUT, PUT);
+  await world.respond(1, THROTTLED);
+  world.call(GET);
+  expect(await world.sent()).toEqual(['0 s1: 1 2', '0 null: 3']);
+  await world.respond(2, 'OVERLOADED');
+  world.call(GET);
+  expect(await world.sent()).toEqual(['2 null: 4']);
+});
+
+it('repeats a write with a new id before those that follow it, even from beyond the window', async () => {
+  const world = calling(PUT, PUT, PUT);
+  await world.respond(1, THROTTLED);
+  await world.respond(2, THROTTLED);
+  for (let count = 0; count < MAX_ID_WINDOW; count += 1) world.call(GET);
+  await sent(world, 100 + BACKOFF_MS);
+  await world.reconnect();
+  const newId = MAX_ID_WINDOW + 4;
+  expect((await sent(world)).slice(0, 3)).toEqual([`${newId}`, `2 after ${newId}`, '3 after 2']);
+});
+
+describe('a write that plans first', () => {
+  const IMPORT = { op: 'configImport', namespace: 'app', format: 'json', content: new Uint8Array() };
+  const SET = { ...PUT, key: 'config/app/k' };
+  const txn = (fields: object) => ({ op: 'txn', compare: [], success: [], failure: [], ...fields });
+  const deletion = (range: object) => ({ op: 'delete', range });
+
+  it.each([
+    SET,
+    IMPORT,
+    { op: 'configChange', namespace: 'app', changes: [] },
+    { op: 'configUndo', namespace: 'app', dryRun: true },
+    { op: 'configRollback', namespace: 'app', dryRun: false },
+    deletion({ key: SET.key }),
+    deletion({ prefix: 'config/' }),
+    deletion({ prefix: 'config/app/db/' }),
+    deletion({ from: 'a', to: 'z' }),
+    txn({ success: [PUT, SET] }),
+    txn({ failure: [txn({ success: [SET] })] }),
+    txn({ compare: [{ range: { key: 'k' } }, { range: { key: SET.key } }] }),
+  ])('takes turns with %j', async (other) => {
+    for (const requests of [
+      [IMPORT, other],
+      [other, IMPORT],
+    ]) {
+      const world = calling(...Object(requests));
+      expect(await sent(world)).toEqual(['1']);
+      await world.respond(1);
+      expect(await sent(world)).toEqual(['2']);
+    }
+  });
+
+  it.each([
+    PUT,
+    GET,
+    { ...PUT, key: 'config/apple/k' },
+    { ...IMPORT, namespace: 'team' },
+    { ...IMPORT, dryRun: true },
+    { op: 'configChange', namespace: 'team', changes: [] },
+    { op: 'configUndo', namespace: 'app', dryRun: true, check: true },
+    { op: 'configStatus', namespace: 'app' },
+    deletion({ key: 'k' }),
+    deletion({ prefix: 'config/team/' }),
+    txn({ compare: [{ range: { key: 'k' } }], success: [PUT] }),
+  ])('is sent together with %j', async (other) => {
+    expect(await sent(calling(...Object([IMPORT, other])))).toEqual(['1', '2']);
+    expect(await sent(calling(...Object([other, IMPORT])))).toEqual(['1', '2']);
+  });
+
+  it('gives up its turn when it fails, and counts as unanswered until then', async () => {
+    const world = calling(...Object([IMPORT, IMPORT, SET, IMPORT]));
+    const answered = track(world.pipeline.order.answered());
+    for (const id of [1, 2, 3, 4]) {
+      expect([await sent(world), answered.state]).toEqual([[`${id}`], 'pending']);
+      await world.respond(id, 'INVALID_ARGUMENT');
+    }
+    expect(answered.state).toBe('resolved');
+  });
+
+  it('keeps no release out of the window while it waits behind the rate limit', async () => {
+    const world = calling(SET);
+    await world.respond(1, THROTTLED);
+    for (let count = 0; count < MAX_ID_WINDOW; count += 1) world.call(Object(IMPORT));
+    world.call(RELEASE);
+    expect(await sent(world)).toEqual(['1', `${MAX_ID_WINDOW + 2}`]);
+  });
 });
 
 it('leaves the field out for a node that does not know it, until the next connection', async () => {

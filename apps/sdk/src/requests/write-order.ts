@@ -1,5 +1,6 @@
 import { isOrderedWrite, type ErrorBody, type SentRequest } from '@latchkey/contracts';
 import type { PendingRequest } from './pending-request.js';
+import { PlannedWrites } from './planned-writes.js';
 
 /**
  * Keeps a client's writes in order without waiting for their responses. Each names the unanswered write before it, and
@@ -7,12 +8,13 @@ import type { PendingRequest } from './pending-request.js';
  */
 export class WriteOrder {
   #last: PendingRequest | null = null;
+  readonly #planned = new PlannedWrites();
   /** Whether the connected node refuses `follows`, as one of 1.0 does during an upgrade. */
   #isUnknownToNode = false;
   #answered: PromiseWithResolvers<void> | undefined;
 
   add(pending: PendingRequest): void {
-    if (!isOrderedWrite(pending.request.op)) return;
+    if (!isOrderedWrite(pending.request.op)) return this.#planned.add(pending);
     pending.earlier = this.#last;
     if (this.#last !== null) this.#last.later = pending;
     this.#last = pending;
@@ -24,12 +26,17 @@ export class WriteOrder {
     if (later !== null) later.earlier = earlier;
     if (this.#last === pending) this.#last = earlier;
     pending.earlier = pending.later = null;
-    if (this.#last === null) this.#answered?.resolve();
+    if (!this.#planned.isEmpty) this.#planned.remove(pending);
+    if (this.#isIdle) this.#answered?.resolve();
+  }
+
+  get #isIdle(): boolean {
+    return this.#last === null && this.#planned.isEmpty;
   }
 
   /** Resolves once no write is unanswered. For one use, when the client closes. */
   async answered(): Promise<void> {
-    if (this.#last !== null) await (this.#answered = Promise.withResolvers()).promise;
+    if (!this.#isIdle) await (this.#answered = Promise.withResolvers()).promise;
   }
 
   connected(): void {
@@ -44,8 +51,21 @@ export class WriteOrder {
   }
 
   /** Whether the cluster would refuse the write now, or could not check its order. */
-  mustWait({ earlier, session }: PendingRequest, currentSession: string | null): boolean {
-    return earlier !== null && (!earlier.sent || earlier.session !== (session ?? currentSession));
+  mustWait(pending: PendingRequest, currentSession: string | null): boolean {
+    const { earlier, session } = pending;
+    if (earlier !== null && (!earlier.sent || earlier.session !== (session ?? currentSession))) return true;
+    return this.#awaitsResponse(pending);
+  }
+
+  /** Whether an earlier write that it must follow is unanswered. */
+  readonly awaitsEarlier = (pending: PendingRequest): boolean =>
+    pending.earlier !== null || this.#awaitsResponse(pending);
+
+  #awaitsResponse(pending: PendingRequest): boolean {
+    if (this.#planned.isEmpty) return false;
+    return isOrderedWrite(pending.request.op)
+      ? this.#planned.holdsBack(pending)
+      : this.#planned.isHeldBack(pending, this.#last);
   }
 
   readonly toSend = ({ request, earlier }: PendingRequest): SentRequest =>
