@@ -29,7 +29,9 @@ it('keeps hand edits and finds conflicts, with and without a roll-out', async ()
       round += 1;
       const own = round % 2 === 0 ? { even: round } : { odd: round };
       const base = `checkout: true\nbanner: hi\nround: ${round}`;
-      await pipeline.commit({ 'base.yaml': base, 'orders.json': JSON.stringify(own) }).syncs(0, flags, cli);
+      // The released command line takes steps without being told to.
+      const all = cli === NEW && flags.length > 0 ? [...flags, '--allow-steps'] : flags;
+      await pipeline.commit({ 'base.yaml': base, 'orders.json': JSON.stringify(own) }).syncs(0, all, cli);
       expect(live.value).toEqual({ checkout: false, round, ...own });
       await pipeline.commit({ 'base.yaml': base.replace('true', 'staff') }).syncs(10, [], cli);
     }

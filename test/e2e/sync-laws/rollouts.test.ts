@@ -100,7 +100,7 @@ describe('a plain sync', () => {
       Object.fromEntries(Array.from({ length: 18 }, (_, at) => [`k${at}`, 'x'.repeat(50_000)])),
     );
     const files = { 'a.json': large, 'b.json': large, 'base.yaml': 'on: false' };
-    const { stdout, ...answer } = await stage.sync(files, { flags: ['--json'] });
+    const { stdout, ...answer } = await stage.sync(files, { flags: ['--json', '--allow-steps'] });
     expect(answer.code, answer.text.slice(-500)).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ atomic: false, written: { length: 3 } });
     expect(await stage.config('base').get('on')).toMatchObject({ value: false });
@@ -153,7 +153,7 @@ describe('a hand edit during a roll-out', () => {
 it('plans the steps of a roll-out as the sync does', async () => {
   await using stage = newStage();
   await stage.serve('orders', LAYERS, z.object({ cache: z.object({ ttl: z.int(), host: z.string() }).optional() }));
-  const call = { flags: ['--rollout', '1,100%'] };
+  const call = { flags: ['--rollout', '1,100%', '--allow-steps'] };
   const files = { 'base.yaml': 'cache: {ttl: 60}', 'orders.yaml': 'cache: {host: c1}' };
   const refused = { code: 10, text: expect.stringContaining('not a step towards it') };
   expect([await stage.plan(files, call), await stage.sync(files, call)]).toMatchObject([refused, refused]);

@@ -15,7 +15,7 @@ describe('all or nothing', () => {
     const files = { 'base.yaml': 'host: new', 'orders.yaml': 'user: new' };
     await exitsWith(10, stage.plan(files));
     await exitsWith(10, stage.sync(files));
-    await exitsWith(10, stage.sync(files, { flags: ['--rollout', '100%', '--bake', '10ms'] }));
+    await exitsWith(10, stage.sync(files, { flags: ['--rollout', '100%', '--bake', '10ms', '--allow-steps'] }));
     expect(orders.applied).toEqual([{ max: 2, host: 'old', user: 'old' }]);
   });
 

@@ -8,26 +8,33 @@ const LAYERS = ['base', 'orders'];
 const PADDING = JSON.stringify(
   Object.fromEntries(Array.from({ length: 18 }, (_, at) => [`k${at}`, 'x'.repeat(50_000)])),
 );
+const ROLLOUT = ['--rollout', '100%', '--bake', '1ms'];
+const LARGE = { 'a.json': PADDING, 'b.json': PADDING };
+
+it.each<[string, string, number, readonly string[], Files]>([
+  ['a roll-out is refused if it moves a map and changes it', '{max: 200}', 10, ROLLOUT, {}],
+  ['a roll-out may move a map', '{min: 2, max: 100}', 0, ROLLOUT, {}],
+  ['a roll-out may move a map and change it, if no service sees a mix', '{min: 2, max: 200}', 0, ROLLOUT, {}],
+  ['a large sync is refused if it moves a map and changes it', '{max: 200}', 10, [], LARGE],
+  ['a large sync in steps may move a map', '{min: 2, max: 100}', 0, ['--allow-steps'], LARGE],
+  ['a large sync in steps changes a map that moves only once', '{min: 2, max: 200}', 0, ['--allow-steps'], LARGE],
+])('%s', async (_, moved, code, flags, more) => {
+  await using stage = newStage();
+  await exitsWith(0, stage.sync({ 'base.yaml': 'a: 1\nlimits: {min: 2, max: 100}', 'orders.yaml': 'b: 1' }));
+  const { applied } = await stage.serve('orders', LAYERS);
+  const files = { ...more, 'base.yaml': 'a: 1', 'orders.yaml': `b: 1\nlimits: ${moved}` };
+  const text = await exitsWith(code, stage.sync(files, { flags }));
+  expect(text.includes(more === LARGE ? 'too large to store' : 'orders would see half of this commit')).toBe(
+    code !== 0,
+  );
+  expect((await stage.config('base').get('limits/min')) === null).toBe(code === 0);
+  expect(new Set(applied.map((each) => JSON.stringify(each))).size).toBe(moved === '{min: 2, max: 200}' ? 2 : 1);
+});
 
 describe.each<[string, readonly string[], Files]>([
-  ['a roll-out', ['--rollout', '100%', '--bake', '1ms'], {}],
-  ['a large sync', [], { 'a.json': PADDING, 'b.json': PADDING }],
+  ['a roll-out', [...ROLLOUT, '--allow-steps'], {}],
+  ['a large sync', ['--allow-steps'], LARGE],
 ])('%s', (_name, flags, more) => {
-  it.each([
-    ['is refused if it moves a map and changes it', '{max: 200}', 10],
-    ['may move a map', '{min: 2, max: 100}', 0],
-    ['may move a map and change it, if no service sees a mix', '{min: 2, max: 200}', 0],
-  ])('%s', async (_, moved, code) => {
-    await using stage = newStage();
-    await exitsWith(0, stage.sync({ 'base.yaml': 'a: 1\nlimits: {min: 2, max: 100}', 'orders.yaml': 'b: 1' }));
-    const { applied } = await stage.serve('orders', LAYERS);
-    const files = { ...more, 'base.yaml': 'a: 1', 'orders.yaml': `b: 1\nlimits: ${moved}` };
-    const text = await exitsWith(code, stage.sync(files, { flags }));
-    expect(text.includes('orders would see a mix of the old and the new limits')).toBe(code !== 0);
-    expect((await stage.config('base').get('limits/min')) === null).toBe(code === 0);
-    expect(new Set(applied.map((each) => JSON.stringify(each))).size).toBe(moved === '{min: 2, max: 200}' ? 2 : 1);
-  });
-
   it('takes the order that the service accepts, and stores nothing if there is none', async () => {
     await using stage = newStage();
     await exitsWith(0, stage.sync({ 'base.yaml': 'min: 1\nhost: 1', 'orders.yaml': 'max: 2\nuser: 1' }));

@@ -42,7 +42,7 @@ it('takes no earlier commit for the one that is rolling out, from any namespace 
   await exitsWith(0, stage.sync({ 'mail.yaml': 'c: 1' }, { source: 'other' }));
   await stage.serve('shop', LAYERS);
   const files = { 'base.yaml': 'a: 2', 'orders.yaml': 'b: 2' };
-  const syncing = stage.sync(files, { source: 'shop', flags: ['--rollout', '100%', '--bake', '10m'] });
+  const syncing = stage.sync(files, { source: 'shop', flags: ['--rollout', '100%', '--bake', '10m', '--allow-steps'] });
   await expect
     .poll(async () => (await stage.command('undo base --all --dry-run', LAYERS)).text)
     .toContain('still rolling');

@@ -4,7 +4,7 @@ import { exitsWith, useStages, type Stage } from './stage.js';
 
 const newStage = useStages();
 const LAYERS = ['base', 'mail', 'orders'];
-const ROLLOUT = ['--rollout', '100%', '--bake', '1ms'];
+const ROLLOUT = ['--rollout', '100%', '--bake', '1ms', '--allow-steps'];
 const OLD = { host: 'old', user: 'old', sender: 'shop', gone: 1, up: 1, down: 1 };
 const FIRST = {
   'base.yaml': 'host: old\nup: 1',
@@ -95,7 +95,10 @@ it('lists the steps of a sync that is too large to undo at once', async () => {
   await using stage = newStage();
   for (const letter of 'ab') {
     const json = JSON.stringify({ text: letter.repeat(500_000) });
-    await exitsWith(0, stage.sync(Object.fromEntries(LAYERS.map((name) => [`${name}.json`, json]))));
+    await exitsWith(
+      0,
+      stage.sync(Object.fromEntries(LAYERS.map((name) => [`${name}.json`, json])), { flags: ['--allow-steps'] }),
+    );
   }
   expect((await stage.command('undo base --all', LAYERS)).text).toMatch(/nothing was undone.*orders \(revision/);
 });

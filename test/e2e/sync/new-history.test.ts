@@ -11,7 +11,7 @@ const folder = scratchDirectory();
 
 it.each([
   ['one change', []],
-  ['steps', ['--rollout', '1', '--bake', '10ms']],
+  ['steps', ['--rollout', '1', '--bake', '10ms', '--allow-steps']],
 ])('stops a sync in %s when the cluster loses what it wrote', async (_how, flags) => {
   const settings = { LATCHKEY_CLIENT_PORT: String((await freePorts(1))[0]) };
   let node = await startMemoryNode(settings);

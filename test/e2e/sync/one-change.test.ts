@@ -5,12 +5,12 @@ import { useTeams } from './team.js';
 
 const teamOf = useTeams();
 
-it('writes a folder above the limit file by file, and a smaller change of it at once', async () => {
+it('writes a folder above the limit file by file if it may, and a smaller change of it at once', async () => {
   const team = await teamOf('large');
-  const sync = async (files: string, letter: string) => {
+  const sync = async (files: string, letter: string, ...flags: string[]) => {
     const content = JSON.stringify({ text: letter.repeat(450 * 1024) });
     team.commit(Object.fromEntries(Array.from(files, (name) => [`${name}.json`, content])));
-    const { atomic, warnings, written } = JSON.parse((await team.sync('--json')).stdout);
+    const { atomic, warnings, written } = JSON.parse((await team.sync('--json', ...flags)).stdout);
     return [
       atomic,
       warnings,
@@ -19,8 +19,8 @@ it('writes a folder above the limit file by file, and a smaller change of it at 
     ];
   };
   const warned = [expect.stringContaining('written one after the other')];
-  expect(await sync('abcd', 'x')).toEqual([false, warned, 4, 4]);
-  expect(await sync('abd', 'y')).toEqual([false, warned, 3, 3]);
+  expect(await sync('abcd', 'x', '--allow-steps')).toEqual([false, warned, 4, 4]);
+  expect(await sync('abd', 'y', '--allow-steps')).toEqual([false, warned, 3, 3]);
   expect(await sync('ad', 'z')).toEqual([true, [], 2, 1]);
 });
 

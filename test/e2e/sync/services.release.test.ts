@@ -125,7 +125,7 @@ it('says what was written when a later step fails, and finishes on a rerun', asy
   let isBroken = true;
   const service = await team.serve({ health: (): boolean => !(isBroken && Object(service.live.value).max === 50) });
   team.commit({ 'base.yaml': 'limits: {max: 50}', 'app.yaml': 'limits: {min: 2}' });
-  const failed = await team.sync('--rollout', '100%', '--bake', '1500ms');
+  const failed = await team.sync('--rollout', '100%', '--bake', '1500ms', '--allow-steps');
   expect([failed.code, failed.text]).toEqual([
     10,
     expect.stringMatching(/wrote 1 key of app .*, but not base; run it again/),

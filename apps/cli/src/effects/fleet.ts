@@ -86,10 +86,7 @@ export function viewOf({ layers }: Fleet, namespaces: readonly string[], changes
 export const isWithin = (path: string, folder: string): boolean =>
   folder === '' || `${path}/`.startsWith(folder.endsWith('/') ? folder : `${folder}/`);
 
-export const reads = ({ path }: ReaderStatus, key: string): boolean => isWithin(key, path) || isWithin(path, key);
+export const reads = ({ path }: Pick<ReaderStatus, 'path'>, key: string): boolean =>
+  isWithin(key, path) || isWithin(path, key);
 
 export const hasMask = (value: unknown): boolean => JSON.stringify(value).includes(JSON.stringify(SECRET_MASK));
-
-export const servicesAt = ({ readers }: Stack, path: string): readonly string[] => [
-  ...new Set(readers.filter((each) => reads(each, path)).map(({ name }) => name || 'a service')),
-];

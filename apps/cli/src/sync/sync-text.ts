@@ -23,6 +23,7 @@ const MAX_PARTS = 10;
 const MAX_UNCHANGED_FILES = 20;
 /** The notes of a node that a plan shows as warnings. */
 const WARNING_NOTES = ['OTHER_SOURCE', 'BASE_ERASED'];
+const LIMIT = `one change holds at most ${MAX_CHANGE_KEYS} keys and ${MAX_CHANGE_BYTES} bytes, from ${MAX_SYNC_FOLDER_BYTES} bytes of files`;
 
 export const folderText = (plan: FolderPlan): string =>
   [fileLines(plan), ...otherSections(plan)]
@@ -161,7 +162,7 @@ const warningLines = ({
         ({ removed, added, service }) =>
           `${service || 'a service'} falls back for ${removed.path}, and the new key ${added.path} has a similar name; check its spelling`,
       ),
-    ...deliveryWarnings(plan),
+    ...stepWarnings(plan),
     ...plan.layerEdits
       .slice(0, MAX_NAMED_KEYS)
       .map(
@@ -207,9 +208,27 @@ function vanishedText(
   );
 }
 
-function deliveryWarnings({ whole, steps }: Pick<FolderPlan, 'whole' | 'steps'>): readonly string[] {
-  const why = `one change holds at most ${MAX_CHANGE_KEYS} keys and ${MAX_CHANGE_BYTES} bytes, from ${MAX_SYNC_FOLDER_BYTES} bytes of files`;
-  return whole === null && steps.length > 1 ? [`the files are written one after the other, because ${why}`] : [];
+const stepWarnings = ({
+  whole,
+  steps,
+  isTooLarge,
+}: Pick<FolderPlan, 'whole' | 'steps' | 'isTooLarge'>): readonly string[] =>
+  whole === null && steps.length > 1 && !isTooLarge
+    ? [`the files are written one after the other, because ${LIMIT}`]
+    : [];
+
+function stepRefusals({ isTooLarge, mixed, files, whole }: FolderPlan): readonly string[] {
+  if (isTooLarge)
+    return [`this commit is too large to store at once: ${LIMIT}. Split the commit, or add --allow-steps`];
+  // Without --rollout, a large commit would be refused too.
+  const advice = `Split the commit, ${whole === null ? '' : 'sync without --rollout, '}or add --allow-steps`;
+  const byFiles = Map.groupBy(mixed, ({ namespaces }) =>
+    listed(files.flatMap(({ file }) => (namespaces.includes(file.namespace) ? file.fileName : []))),
+  );
+  return Array.from(byFiles, ([names, views]) => {
+    const services = servicesText([...new Set(views.map(({ service }) => service))].toSorted());
+    return `${services} would see half of this commit, because a roll-out stores ${names} one after the other. ${advice}`;
+  });
 }
 
 const servicesText = (services: readonly string[]): string =>
@@ -330,10 +349,7 @@ function refusalLines(plan: FolderPlan): readonly string[] {
     ...(plan.failsMidway
       ? ['the instances accept the end state, but not a step towards it. Sync this commit without --rollout']
       : []),
-    ...plan.mixed.map(
-      ({ path, services }) =>
-        `between two writes, ${listed(services)} would see a mix of the old and the new ${path}. Move it in one commit and change it in another, or add --force`,
-    ),
+    ...stepRefusals(plan),
     ...misspellings
       .filter(({ isRefused }) => isRefused)
       .map(

@@ -120,6 +120,7 @@ export class SyncModel {
       ignored: [],
       overwrite,
       allowEmpty: false,
+      allowSteps: true,
       context: {},
       rollout,
       isPlain: false,

@@ -141,7 +141,7 @@ export const LIMITS: Readonly<Record<string, readonly Limit[]>> = {
     limit`Config | Author; comment | ${contracts.MAX_AUTHOR_BYTES} bytes; ${contracts.MAX_COMMENT_BYTES} bytes | INVALID_ARGUMENT`,
     limit`Config | Settings read by a diff, rollback, import or export | ${MAX_SNAPSHOT_KEYS} or ${size(MAX_SNAPSHOT_BYTES)} | TOO_LARGE`,
     limit`Config | Imported file | ${size(contracts.MAX_CONFIG_FILE_BYTES)} | TOO_LARGE`,
-    limit`Config | Changed files of a [sync at one revision](sync.md#roll-outs-and-large-changes) | ${size(contracts.MAX_SYNC_FOLDER_BYTES)}, and the limits of one change | Written file by file`,
+    limit`Config | Changed files of a [sync at one revision](sync.md#roll-outs-and-large-changes) | ${size(contracts.MAX_SYNC_FOLDER_BYTES)}, and the limits of one change | Refused without \`--allow-steps\``,
     limit`Config | Nesting of a file; its size with aliases or \`$evaluators\` expanded | ${MAX_FILE_DEPTH} levels; ${size(MAX_EXPANDED_CHARACTERS)} | INVALID_ARGUMENT`,
     limit`Config | Exported file | ${size(MAX_EXPORT_BYTES)} | INVALID_ARGUMENT`,
     limit`Config | Reading or writing a file; compiling a schema | ${time(JOB_LIMITS.slow.limitMs)} and [${JOB_LIMITS.slow.heapMib} to ${size(MAX_HEAP_MIB * 2 ** 20)}](memory.md#child-processes) | INVALID_ARGUMENT`,

@@ -39,7 +39,16 @@ export function addFileCommands(config: Command, output: Output): void {
 
 const NAMESPACE_HELP = 'with a key prefix (payments/limits/), the file may have only keys under it';
 const FILE_HELP = 'a path, or - for standard input';
-const FOLDER_FLAGS = ['overwrite', 'allowEmpty', 'source', 'takeOver', 'rollout', 'allLayers', 'undoneDeletions'];
+const FOLDER_FLAGS = [
+  'overwrite',
+  'allowEmpty',
+  'allowSteps',
+  'source',
+  'takeOver',
+  'rollout',
+  'allLayers',
+  'undoneDeletions',
+];
 const FILE_FLAGS = ['format', 'documents', 'depth', 'secret', 'prune', 'strict'];
 
 const withFileFlags = (command: Command): Command =>

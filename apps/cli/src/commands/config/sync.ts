@@ -27,6 +27,7 @@ export type FolderFlags = Pick<DeliveryFlags, 'rollout' | 'bake' | 'label' | 'in
   readonly source?: string;
   readonly takeOver?: true | string;
   readonly allowEmpty?: true;
+  readonly allowSteps?: true;
   readonly force?: true;
   readonly allLayers?: true;
   readonly undoneDeletions?: true;
@@ -47,7 +48,8 @@ export const withFolderFlags = (command: Command): Command =>
       parseSource,
     )
     .option('--overwrite [keys...]', "replace hand edits with the files' values: all, or those of <namespace>/<key>")
-    .option('--allow-empty', 'let a file without settings delete those that it had');
+    .option('--allow-empty', 'let a file without settings delete those that it had')
+    .option('--allow-steps', 'let a large sync or a roll-out store, and show to services, one file after the other');
 
 export function addSync(parent: Command, output: Output): void {
   const sync = withFolderFlags(parent.command('sync'))
@@ -106,7 +108,7 @@ function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey
     ...given,
     ...(given.rollout === undefined && { ifAccepted: true as const }),
   });
-  const { overwrite = [], allowEmpty = false, author, comment, source, force } = flags;
+  const { overwrite = [], allowEmpty = false, allowSteps = false, author, comment, source, force } = flags;
   const takeOver = flags.takeOver === true ? '' : flags.takeOver;
   if (source !== undefined && takeOver === source)
     throw usageError('--take-over needs a --source other than the one that hands over');
@@ -128,7 +130,16 @@ function jobsOf(folder: SettingsFolder, given: FolderFlags): (latchkey: Latchkey
     ...(comment !== undefined && { comment: shortened(comment) }),
   };
   const isPlain = given.rollout === undefined && given.instanceTimeout === undefined;
-  return (latchkey) => ({ ...folder, latchkey, overwrite: byNamespace, allowEmpty, context, rollout, isPlain });
+  return (latchkey) => ({
+    ...folder,
+    latchkey,
+    overwrite: byNamespace,
+    allowEmpty,
+    allowSteps,
+    context,
+    rollout,
+    isPlain,
+  });
 }
 
 /** A variable that is not set must not stand for the unnamed source. */

@@ -1,4 +1,4 @@
-// Writes a folder file by file: for roll-outs, and for a change above the limit.
+// Writes a folder file by file: for roll-outs, and with --allow-steps for a change above the limit.
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { RequestOf } from '@latchkey/contracts';

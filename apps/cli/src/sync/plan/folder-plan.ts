@@ -8,7 +8,7 @@ import type { Comparison } from './compare-folder.js';
 import { misspellingsOf, placesOf, type Misspelling, type Place } from './misspellings.js';
 import { allowedFallbacks } from './settings-folder.js';
 import { checkedSteps, type CheckedStep } from './checked-steps.js';
-import { mixedMaps, type MixedMap } from './mixed-maps.js';
+import { mixedViews, type MixedView } from './mixed-views.js';
 import type { ComparedFile, SyncJob } from './sync-job.js';
 import { variableClashes, type VariableClash } from './variable-clashes.js';
 import { hasFailed, mergedVerdicts } from './verdicts.js';
@@ -42,7 +42,10 @@ export type FolderPlan = Effects &
     /** As `namespace/key`: what `--overwrite` names in vain. */
     readonly notOverwritten: readonly string[];
     readonly clashes: readonly VariableClash[];
-    readonly mixed: readonly MixedMap[];
+    /** Its size alone takes several steps, and the job does not allow them. */
+    readonly isTooLarge: boolean;
+    /** Who would see half of a roll-out, if the job does not allow that. */
+    readonly mixed: readonly MixedView[];
     /** The live objects that reject what is stored now. */
     readonly rejecting: readonly ReaderStatus[];
     readonly misspellings: readonly Misspelling[];
@@ -81,12 +84,14 @@ export async function planFolder(
   const unused = [...placesOf(changes, 'added'), ...written].filter(isUnused);
   for (const file of checksStored ? files : []) unused.push(...(await unusedOfStored(job, fleet, file)));
   const isInConflict = files.some(hasConflict) || hidden.some(isRefusal);
-  const isAtomic = whole !== null && job.rollout.stages.length === 0;
+  const isRollout = job.rollout.stages.length > 0;
+  const isAtomic = whole !== null && !isRollout;
   const rejecting = fleet.stacks.flatMap(({ readers }) => readers.filter(({ state }) => state === 'rejected'));
   const isObjected = instances.some((each) =>
     job.isPlain ? each.verdict === 'rejected' && !rejecting.some(({ lease }) => lease === each.lease) : hasFailed(each),
   );
-  const mixed = mixedMaps(fleet, steps);
+  const isTooLarge = !isRollout && whole === null && steps.length > 1 && !job.allowSteps;
+  const mixed = isRollout && !job.allowSteps ? mixedViews(fleet, steps) : [];
   const isDoubted = isObjected || mixed.length > 0 || misspellings.some(({ isRefused }) => isRefused);
   return {
     ...effects,
@@ -107,12 +112,13 @@ export async function planFolder(
     hidden,
     notOverwritten: files.flatMap((file) => notOverwritten(job, file)),
     clashes: variableClashes(fleet, changes),
+    isTooLarge,
     mixed,
     rejecting,
     isObjected,
     misspellings,
     emptied: emptied.map(({ file }) => file.fileName),
-    isAccepted: !isInConflict && (job.context.force === true || !isDoubted) && emptied.length === 0,
+    isAccepted: !isInConflict && !isTooLarge && (job.context.force === true || !isDoubted) && emptied.length === 0,
   };
 }
 

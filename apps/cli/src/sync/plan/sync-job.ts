@@ -15,6 +15,7 @@ export type SyncJob = SettingsFolder & {
   /** By namespace, the hand edits that give way to the files. */
   readonly overwrite: ReadonlyMap<string, true | readonly string[]>;
   readonly allowEmpty: boolean;
+  readonly allowSteps: boolean;
   readonly context: Pick<SyncContext, 'author' | 'comment' | 'force' | 'source' | 'takeOver'>;
   readonly rollout: RolloutPlan;
   /** It has no stages and no timeout for instances, so one that is silent, or rejects already, does not stop it. */
