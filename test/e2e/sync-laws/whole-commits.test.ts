@@ -1,5 +1,6 @@
 // Law: a sync stores no half of a commit, and shows none to a service, unless it has --allow-steps.
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { exitsWith, useStages, type Files, type Stage } from './stage.js';
 
 const newStage = useStages();
@@ -82,10 +83,17 @@ describe('a roll-out', () => {
     await using stage = newStage();
     await exitsWith(0, stage.sync(OLD));
     const seen = await follow(stage, LAYERS, 'db');
-    await exitsWith(0, stage.plan(NEW, { flags: ['--rollout', '100%', flag] }));
-    await exitsWith(0, stage.sync(NEW, { flags: [...ROLLOUT, flag] }));
+    expect(await refusalsOf(stage, NEW, [...ROLLOUT, flag])).toEqual([]);
     expect([...seen][1]).toBe('{"host":"new","user":"old"}');
     expect(await stored(stage)).toEqual([[], [], ['new'], ['new']]);
+  });
+
+  it('is refused despite --force if an instance rejects the commit', async () => {
+    await using stage = newStage();
+    await exitsWith(0, stage.sync(OLD));
+    await stage.serve('shop', LAYERS, z.object({ db: z.looseObject({ user: z.literal('old') }) }));
+    expect(await refusalsOf(stage, NEW, [...ROLLOUT, '--force'])).toEqual(['not every instance accepts the change']);
+    expect(await stored(stage)).toEqual([[], [], ['old'], ['old']]);
   });
 
   it.each(['db', 'db/'])('is refused for a reader of %s', async (path) => {

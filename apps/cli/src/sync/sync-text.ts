@@ -318,6 +318,7 @@ const overwriteFlag = (keys: readonly string[]): string =>
   ['--overwrite', ...keys.slice(0, MAX_NAMED_KEYS).map(shellWord)].join(' ');
 
 function refusalLines(plan: FolderPlan): readonly string[] {
+  if (plan.isAccepted) return [];
   const { files, hidden, misspellings, emptied } = plan;
   const secrets = keysIn(files, ({ state, secret }) => state === 'conflict' && secret === true);
   const unknown = keysIn(files, (each) => each.state === 'conflict' && !each.secret && !each.isBaseKnown);

@@ -92,6 +92,8 @@ export async function planFolder(
   );
   const isTooLarge = !isRollout && whole === null && steps.length > 1 && !job.allowSteps;
   const mixed = isRollout && !job.allowSteps ? mixedViews(fleet, steps) : [];
+  // A roll-out would abort.
+  const isForced = job.context.force === true && !(isRollout && isObjected);
   const isDoubted = isObjected || mixed.length > 0 || misspellings.some(({ isRefused }) => isRefused);
   return {
     ...effects,
@@ -118,7 +120,7 @@ export async function planFolder(
     isObjected,
     misspellings,
     emptied: emptied.map(({ file }) => file.fileName),
-    isAccepted: !isInConflict && !isTooLarge && (job.context.force === true || !isDoubted) && emptied.length === 0,
+    isAccepted: !isInConflict && !isTooLarge && (isForced || !isDoubted) && emptied.length === 0,
   };
 }
 
