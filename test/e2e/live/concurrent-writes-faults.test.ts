@@ -5,7 +5,7 @@ import type { Latchkey } from '@latchkey/sdk';
 import { expect, it } from 'vitest';
 import type { z } from 'zod';
 import { seededRandom } from '../../../libs/raft/src/random-source.js';
-import { Fleet, Limits } from './fleet.js';
+import { Fleet, gate, Limits } from './fleet.js';
 import { slowLinks } from './slow-links.js';
 
 const SEEDS = Array.from({ length: 24 }, (_, at) => at + 1);
@@ -85,6 +85,18 @@ it('a write meets one whose notices its node has lost', async () => {
   const second = await fleet.finish(set(other, 'b1'));
   links.release();
   expect([await fleet.finish(first), second, rejected]).toEqual(['stored', 'STRICT_REFUSED', []]);
+});
+
+it('a write is checked again if its node has not heard of one that was stored meanwhile', async () => {
+  const { links, fleet, leader, other, rejected, set } = await start();
+  // Keeps the first write waiting.
+  await fleet.add({ validate: Limits.refine(async ({ a1 }) => !a1 || gate().passed) });
+  const first = set(other, 'a1');
+  await fleet.pass();
+  links.drop((to, _from, message) => to === other && isOrderNotice(message));
+  const second = await fleet.finish(set(leader, 'b1'));
+  links.release();
+  expect([await fleet.finish(first), second, rejected]).toEqual(['STRICT_REFUSED', 'stored', []]);
 });
 
 it("a write is not stored before another node's write that it needs", async () => {

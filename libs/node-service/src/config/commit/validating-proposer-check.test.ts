@@ -37,7 +37,8 @@ function world({ refused = [], withheld = [] }: { refused?: Command[]; withheld?
     checker: { check },
     secrets: { prepare: (commands: Command[]) => commands.map((each) => (withheld.includes(each) ? WITHHELD : each)) },
     order: new SessionOrder(new VirtualClock()),
-    writeCheck: { refusals, ended },
+    writeCheck: { refusals },
+    concurrent: { optionsOf: () => ({}), ended },
     auditForce,
   } as unknown as Parts);
   const codesOf = async (commands: readonly Command[], origin?: CommandOrigin) =>
@@ -106,7 +107,15 @@ describe('the check of writes', () => {
     const commands = [set('a')];
     propose.mockRejectedValue(NO_LEADER);
     await expect(codesOf(commands)).rejects.toBe(NO_LEADER);
-    expect(ended.mock.calls).toEqual([[commands]]);
+    expect(ended.mock.calls).toEqual([[commands, NO_LEADER]]);
+  });
+
+  it('is repeated if the leader has changed since, but not for ever', async () => {
+    const { propose, refusals, ended, codesOf } = world();
+    propose.mockRejectedValue(NO_LEADER);
+    ended.mockReturnValue(true);
+    await expect(codesOf([set('a')])).rejects.toBe(NO_LEADER);
+    expect(refusals).toHaveBeenCalledTimes(8);
   });
 });
 

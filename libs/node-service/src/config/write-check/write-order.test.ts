@@ -44,6 +44,7 @@ async function withPlacedWrite() {
 
 it('keeps a write known to all nodes for as long as its check takes, even if its node is not heard', async () => {
   const { clock, world, sent, own, id, counts } = await withPlacedWrite();
+  world.committed.resolve();
   await clock.advance(20_000);
   world.deaf.add(LEADER);
   await clock.advance(20_000);
