@@ -12,6 +12,7 @@ async function withPlacedWrite() {
   const sent: object[] = [];
   const world = {
     term: 1,
+    leaderless: new Set<NodeId>(),
     connection: Object({ supportedClusterVersion: 10 }),
     deaf: new Set<NodeId>(),
     committed: Promise.withResolvers<void>(),
@@ -31,7 +32,7 @@ async function withPlacedWrite() {
       clock,
       peers,
       connectedPeers: () => (from === LEADER ? [ONE, OTHER] : [LEADER]),
-      leadership: () => ({ currentTerm: world.term, leaderId: LEADER }),
+      leadership: () => ({ currentTerm: world.term, leaderId: world.leaderless.has(from) ? null : LEADER }),
       readBarrier: async () => undefined,
       commitAll: () => world.committed.promise,
     });
@@ -69,6 +70,13 @@ it.each(['is disconnected', 'does not know the outcome'])(
     expect(counts()).toEqual([0, 0]);
   },
 );
+
+it('keeps a write while a node has lost its leader for a moment', async () => {
+  const { clock, world, counts } = await withPlacedWrite();
+  world.leaderless.add(OTHER);
+  await clock.advance(2_000);
+  expect(counts()).toEqual([1, 1]);
+});
 
 it('forgets a write whose end it has missed, and knows that it has missed something', async () => {
   const { clock, world, own, other, id, counts } = await withPlacedWrite();

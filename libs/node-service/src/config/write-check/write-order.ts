@@ -197,8 +197,7 @@ export class WriteOrder {
     const inquire = (): void => {
       this.planInquiry(entry);
       const issuer = this.issuer();
-      if (issuer === null) this.apply({ writeLost: id });
-      else if (issuer !== nodeId) this.send(issuer, { writeAsked: id });
+      if (issuer !== nodeId) this.send(issuer, { writeAsked: id });
       else if (peers.of(owner) !== null) this.send(owner, { writeAsked: id });
       else if (!this.own.has(id)) this.giveUp(id);
     };
