@@ -2,7 +2,7 @@ import type { ClientRequest, OperationName } from './operations/table.js';
 
 /**
  * The writes that take effect in the order in which a client makes them. A node proposes each as it arrives. Writes
- * that it plans first are not among them; the SDK sends those one at a time for each namespace.
+ * that it plans first are not among them; the SDK holds those back while they could conflict.
  */
 const ORDERED_WRITES: ReadonlySet<OperationName> = new Set(['put', 'delete', 'txn', 'configSet', 'configChange']);
 

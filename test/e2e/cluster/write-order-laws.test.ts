@@ -15,7 +15,7 @@ const WRITES: ((client: Latchkey, key: string, count: number) => Promise<{ revis
   (client, key, count) => client.config('app').set(`limits/${key}`, count),
 ];
 
-/** Of one namespace. All but the first plan first. */
+/** Of one setting. All but the first plan first. */
 const PLANNED: typeof WRITES = [
   (client, key, count) => client.config('app').set(`limits/${key}`, count),
   (client, key, count) => client.config('app').set(`limits/${key}`, count, { replace: true }),

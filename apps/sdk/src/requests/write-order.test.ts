@@ -59,6 +59,15 @@ it('keeps a write back while the one before it waits for its retry, but no relea
   expect(await sent(world, BACKOFF_MS)).toEqual(['1', '2 after 1']);
 });
 
+it('repeats writes in the order of their calls, whatever that of their refusals', async () => {
+  const world = calling(PUT, PUT, PUT);
+  await sent(world);
+  await world.respond(3, 'OVERLOADED');
+  await world.respond(1, 'OVERLOADED');
+  await world.respond(2, 'SESSION_NOT_FOUND');
+  expect(await sent(world, BACKOFF_MS)).toEqual(['1', '2 after 1', '3 after 2']);
+});
+
 it('keeps a write of a new session back until that of the old one has its response', async () => {
   const world = calling(PUT);
   expect(await sent(world)).toEqual(['1']);
@@ -120,7 +129,7 @@ describe('a write that plans first', () => {
   it.each([
     SET,
     IMPORT,
-    { op: 'configChange', namespace: 'app', changes: [] },
+    { op: 'configChange', namespace: 'app', changes: [{ key: 'k' }] },
     { op: 'configUndo', namespace: 'app', dryRun: true },
     { op: 'configRollback', namespace: 'app', dryRun: false },
     deletion({ key: SET.key }),
@@ -148,15 +157,33 @@ describe('a write that plans first', () => {
     { ...PUT, key: 'config/apple/k' },
     { ...IMPORT, namespace: 'team' },
     { ...IMPORT, dryRun: true },
-    { op: 'configChange', namespace: 'team', changes: [] },
+    { op: 'configChange', namespace: 'team', changes: [{ key: 'k' }] },
     { op: 'configUndo', namespace: 'app', dryRun: true, check: true },
     { op: 'configStatus', namespace: 'app' },
     deletion({ key: 'k' }),
+    deletion({ from: 'jobs/1', to: 'jobs/9' }),
     deletion({ prefix: 'config/team/' }),
     txn({ compare: [{ range: { key: 'k' } }], success: [PUT] }),
+    txn({ success: [PUT, { ...PUT, key: 'other' }] }),
+    txn({}),
+    // Malformed, which must not throw.
+    deletion({ prefix: 1 }),
+    { op: 'delete', range: 42 },
   ])('is sent together with %j', async (other) => {
     expect(await sent(calling(...Object([IMPORT, other])))).toEqual(['1', '2']);
     expect(await sent(calling(...Object([other, IMPORT])))).toEqual(['1', '2']);
+  });
+
+  it.each([
+    [['db'], ['db'], ['1']],
+    [['db'], ['db/port'], ['1']],
+    [['db/port'], ['db'], ['1']],
+    [['a', 'db'], ['db'], ['1']],
+    [['t/1'], ['t/10'], ['1', '2']],
+    [['db/host', 'db/port'], ['pool'], ['1', '2']],
+  ])('of %j and one of %j are sent as %j', async (one, other, expected) => {
+    const apply = (keys: string[]) => ({ op: 'configApply', namespace: 'app', changes: keys.map((key) => ({ key })) });
+    expect(await sent(calling(...Object([apply(one), apply(other)])))).toEqual(expected);
   });
 
   it('gives up its turn when it fails, and counts as unanswered until then', async () => {

@@ -26,7 +26,7 @@ export class WriteOrder {
     if (later !== null) later.earlier = earlier;
     if (this.#last === pending) this.#last = earlier;
     pending.earlier = pending.later = null;
-    if (!this.#planned.isEmpty) this.#planned.remove(pending);
+    this.#planned.remove(pending);
     if (this.#isIdle) this.#answered?.resolve();
   }
 
@@ -62,10 +62,7 @@ export class WriteOrder {
     pending.earlier !== null || this.#awaitsResponse(pending);
 
   #awaitsResponse(pending: PendingRequest): boolean {
-    if (this.#planned.isEmpty) return false;
-    return isOrderedWrite(pending.request.op)
-      ? this.#planned.holdsBack(pending)
-      : this.#planned.isHeldBack(pending, this.#last);
+    return !this.#planned.isEmpty && this.#planned.holdsBack(pending, this.#last);
   }
 
   readonly toSend = ({ request, earlier }: PendingRequest): SentRequest =>

@@ -2,7 +2,9 @@ sources:
   - apps/sdk/src/requests/answer-decision.ts
   - apps/sdk/src/requests/follow-ups.ts
   - apps/sdk/src/requests/frame-builder.ts
+  - apps/sdk/src/requests/id-window.ts
   - apps/sdk/src/requests/pending-request.ts
+  - apps/sdk/src/requests/planned-writes.ts
   - apps/sdk/src/requests/request-pipeline.ts
   - apps/sdk/src/requests/unavailable-streak.ts
   - apps/sdk/src/requests/write-order.ts
