@@ -120,6 +120,20 @@ it('a write of a node that is cut off holds up no other for long', async () => {
   expect(await fleet.finish(set(leader, 'b1'))).toBe('stored');
 });
 
+it.each([0, 4_000])('a write waits for a reader whose node hangs, and is cut off for %i ms', async (cutOffMs) => {
+  const { links, fleet, leader, other, set } = await start(Limits);
+  await fleet.add({ client: await fleet.connectTo(other), layers: ['team', 'app'], validate: exclusive });
+  await fleet.finish(set(leader, 'a1'));
+  await fleet.pass(6_000);
+  if (cutOffMs === 0) links.hold((to, from) => to === other || from === other);
+  else await fleet.cluster.partition([other]);
+  const write = set(leader, 'b1');
+  await fleet.pass(Math.max(2_000, cutOffMs));
+  links.release();
+  await fleet.finish(fleet.cluster.heal());
+  expect(await fleet.finish(write)).toBe('STRICT_REFUSED');
+});
+
 it.each(SEEDS)('never stores both of two such writes, in history %i', async (seed) => {
   const random = seededRandom(seed, 'concurrent writes');
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)] ?? expect.fail();

@@ -12,7 +12,7 @@ const FIRST_ID = 2 ** 48;
 export const isQuestionId = (id: number): boolean => id >= FIRST_ID;
 
 export type Answer = Omit<RequestOf<'rolloutReport'>, 'lease'>;
-/** `busy`: the reader had no time for this question, because of others. */
+/** `busy`: the reader had no time for this question, because of others, or a failed node may have kept it from the reader. */
 export type Outcome = Answer | 'busy' | null;
 
 type Asked = { readonly id: number; readonly leaseId: LeaseId; readonly readerId: number };
@@ -21,6 +21,8 @@ type Notice = {
   readonly ask?: Round;
   /** The questions of a round whose sessions have no connection to the sender. */
   readonly absent?: readonly number[];
+  /** Its other questions. */
+  readonly reached?: readonly number[];
   readonly answer?: Answer;
   /** A question that its reader need not see again, if it moves to another node. */
   readonly done?: readonly [LeaseId, number];
@@ -32,7 +34,10 @@ type Notice = {
 type Open = {
   readonly settle: (answer: Outcome) => void;
   readonly extend: () => void;
-  readonly mayHold: Set<NodeId> | null;
+  /** The nodes that have not said that its reader is absent. */
+  readonly mayHold: Set<NodeId>;
+  readonly waitsForAbsent: boolean;
+  isReached: boolean;
   isBusy: boolean;
 };
 
@@ -40,7 +45,7 @@ type Parts = {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly random: RandomSource;
-  readonly peers: Pick<PeerVersions, 'notify' | 'onNotice'>;
+  readonly peers: Pick<PeerVersions, 'notify' | 'onNotice' | 'of'>;
   readonly connectedPeers: () => readonly NodeId[];
   /** Makes those of the sessions that are connected to this node read their assignments, and returns them. */
   readonly prompt: (leaseIds: readonly LeaseId[]) => readonly LeaseId[];
@@ -65,20 +70,31 @@ export class Questions {
     parts.peers.onNotice(({ from, notice }) => this.receive(from, notice));
   }
 
-  /** Gives each reader's answer. Null if it has none by the deadline, which its progress extends, or, unless `waitsForAbsent`, no connection. */
+  /**
+   * Gives each reader's answer. Null if it has none by the deadline, which its progress extends, or has no connection.
+   * @param waitsForAbsent readers may be on their way from a failed node, so one without a connection counts as busy
+   */
   ask(
     readers: readonly Reader[],
     candidate: Candidate,
     { deadlineMs, waitsForAbsent }: { readonly deadlineMs: number; readonly waitsForAbsent: boolean },
   ): readonly Promise<Outcome>[] {
-    const { clock, random, nodeId, connectedPeers } = this.parts;
+    const { clock, random, nodeId, peers, connectedPeers } = this.parts;
     const nodes = [...connectedPeers(), nodeId];
+    // A node of Latchkey 1.0 never responds.
+    const responsive = new Set(nodes.filter((node) => peers.of(node)?.supportedClusterVersion !== undefined));
+    const fullTimeEndMs = clock.nowMs() + MAX_WRITE_WAIT_MS;
     const firstId = FIRST_ID + Buffer.from(random.bytes(6)).readUIntBE(0, 6);
     const asked = readers.map(({ leaseId, readerId }, at) => ({ id: firstId + at, leaseId, readerId }));
     const answers = asked.map(
       ({ id }) =>
         new Promise<Outcome>((resolve) => {
-          const giveUp = (): void => settle(open.isBusy ? 'busy' : null);
+          const giveUp = (): void => {
+            const mayHang = !open.isReached && !open.mayHold.isDisjointFrom(responsive);
+            // A short deadline is no reason to take a distant node for hung.
+            if (mayHang && clock.nowMs() < fullTimeEndMs) timer = clock.setTimer(fullTimeEndMs - clock.nowMs(), giveUp);
+            else settle(open.isBusy || mayHang || (waitsForAbsent && !open.isReached) ? 'busy' : null);
+          };
           let timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), giveUp);
           const extend = (): void => {
             timer.cancel();
@@ -89,7 +105,14 @@ export class Questions {
             this.open.delete(id);
             resolve(answer);
           };
-          const open: Open = { settle, extend, mayHold: waitsForAbsent ? null : new Set(nodes), isBusy: false };
+          const open: Open = {
+            settle,
+            extend,
+            mayHold: new Set(nodes),
+            waitsForAbsent,
+            isReached: false,
+            isBusy: false,
+          };
           this.open.set(id, open);
         }),
     );
@@ -121,7 +144,10 @@ export class Questions {
     else this.parts.peers.notify(to, notice);
   }
 
-  private receive(from: NodeId, { ask, absent = [], answer, done, busy = 0, extended = 0 }: Notice): void {
+  private receive(
+    from: NodeId,
+    { ask, absent = [], reached = [], answer, done, busy = 0, extended = 0 }: Notice,
+  ): void {
     if (ask !== undefined) this.hold(from, ask);
     if (answer !== undefined) this.open.get(answer.id)?.settle(answer);
     if (done !== undefined) this.held.remove(...done);
@@ -130,8 +156,9 @@ export class Questions {
     if (delayed !== undefined) delayed.isBusy = true;
     for (const id of absent) {
       const open = this.open.get(id);
-      if (open?.mayHold?.delete(from) === true && open.mayHold.size === 0) open.settle(null);
+      if (open?.mayHold.delete(from) === true && open.mayHold.size === 0 && !open.waitsForAbsent) open.settle(null);
     }
+    for (const open of reached.map((id) => this.open.get(id))) if (open !== undefined) open.isReached = true;
   }
 
   private hold(asker: NodeId, { asked, changes }: Round): void {
@@ -139,7 +166,9 @@ export class Questions {
       changes.map(([name, text]) => [name, text === null ? null : Buffer.from(text, 'base64')]),
     );
     for (const { id, leaseId, readerId } of asked) this.held.add(leaseId, { id, readerId, candidate, asker });
-    const reached = new Set(this.parts.prompt([...new Set(asked.map(({ leaseId }) => leaseId))]));
-    this.send(asker, { absent: asked.flatMap(({ id, leaseId }) => (reached.has(leaseId) ? [] : id)) });
+    const connected = new Set(this.parts.prompt([...new Set(asked.map(({ leaseId }) => leaseId))]));
+    const idsOf = (isConnected: boolean): number[] =>
+      asked.flatMap(({ id, leaseId }) => (connected.has(leaseId) === isConnected ? id : []));
+    this.send(asker, { absent: idsOf(false), reached: idsOf(true) });
   }
 }

@@ -11,7 +11,7 @@ type Queue = { last: Promise<void> | null; hasSilentReader: boolean };
 export const tooManyChecks = (): WireError =>
   wireError(
     'OVERLOADED',
-    'the check of settings has too much to do; nothing was written, retry later. To skip the check, use --force (force: true)',
+    'the check of settings has too much to do, or waits for a reader to reconnect; nothing was written, retry later. To skip the check, use --force (force: true)',
   );
 
 /**
