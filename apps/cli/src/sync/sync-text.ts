@@ -23,7 +23,7 @@ const MAX_PARTS = 10;
 const MAX_UNCHANGED_FILES = 20;
 /** The notes of a node that a plan shows as warnings. */
 const WARNING_NOTES = ['OTHER_SOURCE', 'BASE_ERASED'];
-const LIMIT = `one change holds at most ${MAX_CHANGE_KEYS} keys and ${MAX_CHANGE_BYTES} bytes, from ${MAX_SYNC_FOLDER_BYTES} bytes of files`;
+const LIMIT = `one change holds at most ${MAX_CHANGE_KEYS} keys and ${MAX_CHANGE_BYTES} bytes, and comes from files of at most ${MAX_SYNC_FOLDER_BYTES} bytes`;
 
 export const folderText = (plan: FolderPlan): string =>
   [fileLines(plan), ...otherSections(plan)]
