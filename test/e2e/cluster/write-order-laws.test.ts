@@ -73,3 +73,12 @@ it.each(HISTORIES)(
     }
   },
 );
+
+it('keeps the place of an undo while it looks up the last change', async () => {
+  const fleet = await Fleet.start();
+  await fleet.set(2);
+  const writes = [fleet.config.undo(), fleet.config.set('limits/max', 2), fleet.config.set('limits/max', 3)];
+  const revisions = (await fleet.finish(Promise.all(writes))).map(({ revision }) => revision);
+  expect(revisions).toEqual(revisions.toSorted((one, other) => one - other));
+  expect(await fleet.finish(fleet.config.get('limits/max'))).toMatchObject({ value: 3 });
+});

@@ -256,8 +256,10 @@ export class ConfigClient {
     const request = { ...wireOptions(options), op: 'configUndo', namespace: this.namespace } as const;
     const { rollout: _rollout, strict: _strict, ...lookUp } = request;
     const isNamed = options.revision !== undefined || options.dryRun === true;
-    const last = isNamed ? {} : { revision: (await this.requests.call({ ...lookUp, dryRun: true })).undone.revision };
-    const result = await this.requests.call({ ...request, ...last }, callOptions(this.parts, options));
+    const lookingUp = isNamed ? null : this.requests.submit({ ...lookUp, dryRun: true });
+    const last = lookingUp && { revision: (await lookingUp.result).undone.revision };
+    const place = lookingUp && { inPlaceOf: lookingUp.id };
+    const result = await this.requests.call({ ...request, ...last }, { ...callOptions(this.parts, options), ...place });
     return { ...reviewedDiff(this.#target, options, result), undone: result.undone };
   }
 

@@ -67,7 +67,7 @@ export function newPendingRequest(
 ): PendingRequest {
   return {
     id: 0,
-    rank: 0,
+    rank: options.inPlaceOf ?? 0,
     kind: OPERATIONS[request.op].kind,
     request,
     bytes: requestSize(request),

@@ -217,7 +217,7 @@ export class RequestPipeline implements RequestPort {
 
   #admit(pending: PendingRequest): void {
     this.#ids.add(pending);
-    pending.rank = pending.id;
+    pending.rank ||= pending.id;
     this.#outbox.push(pending);
     if (isOutsideWindow(pending.request)) this.#looksBeyondWindow = true;
     this.#deadlines.add(pending.deadlineMs);

@@ -19,6 +19,8 @@ export type CallOptions = {
    * and keep their queue entries. The request has no id until it is sent, so do not use this with `submit`.
    */
   readonly afterAllEarlier?: boolean;
+  /** The id of a request that has just been answered, and whose place among the client's writes this one takes. */
+  readonly inPlaceOf?: number;
   /** Rebuilds the request before each retry. */
   readonly refresh?: (nowMs: number) => ClientRequest;
 };

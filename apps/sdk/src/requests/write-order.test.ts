@@ -166,6 +166,7 @@ describe('a write that plans first', () => {
     txn({ compare: [{ range: { key: 'k' } }], success: [PUT] }),
     txn({ success: [PUT, { ...PUT, key: 'other' }] }),
     txn({}),
+    txn({ success: [{ op: 'unknown' }] }),
     // Malformed, which must not throw.
     deletion({ prefix: 1 }),
     { op: 'delete', range: 42 },
@@ -179,6 +180,7 @@ describe('a write that plans first', () => {
     [['db'], ['db/port'], ['1']],
     [['db/port'], ['db'], ['1']],
     [['a', 'db'], ['db'], ['1']],
+    [['db', 'db'], ['pool'], ['1', '2']],
     [['t/1'], ['t/10'], ['1', '2']],
     [['db/host', 'db/port'], ['pool'], ['1', '2']],
   ])('of %j and one of %j are sent as %j', async (one, other, expected) => {
