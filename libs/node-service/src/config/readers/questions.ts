@@ -12,8 +12,8 @@ const FIRST_ID = 2 ** 48;
 export const isQuestionId = (id: number): boolean => id >= FIRST_ID;
 
 export type Answer = Omit<RequestOf<'rolloutReport'>, 'lease'>;
-/** `busy`: the reader had no time for this question, because of others, or a failed node may have kept it from the reader. */
-export type Outcome = Answer | 'busy' | null;
+/** `busy`: the reader had no time for this question, because of others. `away`: a failed node may have kept it from the reader. */
+export type Outcome = Answer | 'busy' | 'away' | null;
 
 type Asked = { readonly id: number; readonly leaseId: LeaseId; readonly readerId: number };
 type Round = { readonly asked: readonly Asked[]; readonly changes: readonly (readonly [string, string | null])[] };
@@ -72,7 +72,7 @@ export class Questions {
 
   /**
    * Gives each reader's answer. Null if it has none by the deadline, which its progress extends, or has no connection.
-   * @param waitsForAbsent readers may be on their way from a failed node, so one without a connection counts as busy
+   * @param waitsForAbsent readers may be on their way from a failed node, so one without a connection counts as away
    */
   ask(
     readers: readonly Reader[],
@@ -93,7 +93,8 @@ export class Questions {
             const mayHang = !open.isReached && !open.mayHold.isDisjointFrom(responsive);
             // A short deadline is no reason to take a distant node for hung.
             if (mayHang && clock.nowMs() < fullTimeEndMs) timer = clock.setTimer(fullTimeEndMs - clock.nowMs(), giveUp);
-            else settle(open.isBusy || mayHang || (waitsForAbsent && !open.isReached) ? 'busy' : null);
+            else if (open.isBusy) settle('busy');
+            else settle(mayHang || (waitsForAbsent && !open.isReached) ? 'away' : null);
           };
           let timer = clock.setTimer(Math.max(0, deadlineMs - clock.nowMs()), giveUp);
           const extend = (): void => {

@@ -15,6 +15,8 @@ const QUESTIONS_PER_ROUND = 100;
 const MAX_ROUNDS = 8;
 /** After this time, other instances are asked in place of silent ones. */
 const ROUND_MS = 250;
+/** While a reader is away. Together they last about as long as an idle SDK needs to leave a hung node. */
+const MAX_POLLS = 6;
 
 export type PollParts = {
   readonly reader: StateReader;
@@ -33,13 +35,22 @@ export type Poll = {
 };
 
 /**
- * Asks a few instances of each kind of reader. It ends at the first rejection, and at the deadline at the latest.
- * @throws WireError if other writes have left a kind no time to answer
+ * Asks a few instances of each kind of reader. It ends at the first rejection, and at the deadline unless a kind is away.
+ * @throws WireError if other writes have left a kind no time to answer, or it stays away
  */
 export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: number): Promise<Poll> {
+  for (let count = 0; count < MAX_POLLS; count += 1) {
+    const poll = await pollOnce(parts, layers, count === 0 ? deadlineMs : parts.clock.nowMs() + MAX_WRITE_WAIT_MS);
+    if (poll !== null) return poll;
+  }
+  throw tooManyChecks();
+}
+
+/** Null if a kind is away. */
+async function pollOnce(parts: PollParts, layers: Layers, deadlineMs: number): Promise<Poll | null> {
   const { reader: state, clock, questions, returning } = parts;
   const scheduler = schedulerOf(clock);
-  const [asked, accepted] = [new Set<string>(), new Set<string>()];
+  const [asked, accepted, away] = [new Set<string>(), new Set<string>(), new Set<string>()];
   /** The instances of each kind in which a reader was busy, or has answered. */
   const [busy, answered] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
   const accepting: Reply[] = [];
@@ -47,7 +58,8 @@ export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: 
   let [pendingCount, wake] = [0, (): void => undefined];
   const terms = { deadlineMs, waitsForAbsent: returning.areReconnecting() };
   const hear = async (kind: Kind, reader: Reader, answer: Outcome): Promise<void> => {
-    if (answer === null) return;
+    if (answer === 'away') away.add(kind.id);
+    if (answer === null || answer === 'away') return;
     (answer === 'busy' ? busy : answered).getOrInsertComputed(kind.id, () => new Set()).add(reader.leaseId);
     if (answer === 'busy') return;
     if (answer.verdict !== 'rejected') {
@@ -94,6 +106,7 @@ export async function pollReaders(parts: PollParts, layers: Layers, deadlineMs: 
   // The readers of one instance may have different validators, so only another instance speaks for a busy one.
   const isUnchecked = [...busy].some(([id, leaseIds]) => answered.get(id)?.isSubsetOf(leaseIds) ?? true);
   if (found.rejection === null && isUnchecked) throw tooManyChecks();
+  if (found.rejection === null && !away.isSubsetOf(answered)) return null;
   const unknown = kinds.flatMap(({ id, instances }) => (accepted.has(id) ? [] : (instances[0]?.[0] ?? [])));
   return { ...found, accepting, unknown };
 }
@@ -110,7 +123,7 @@ export async function firstRejection(
   const { promise, resolve } = Promise.withResolvers<Reply>();
   const hearing = readers.map(async (reader, at) => {
     const answer = await answers[at];
-    if (answer === 'busy') throw tooManyChecks();
+    if (answer === 'busy' || answer === 'away') throw tooManyChecks();
     if (answer?.verdict === 'rejected' && (await hasSay(parts, reader, terms))) resolve({ reader, answer });
   });
   return Promise.race([promise, Promise.all(hearing).then(() => null)]);
@@ -123,7 +136,7 @@ async function hasSay(
   terms: Parameters<Questions['ask']>[2],
 ): Promise<boolean> {
   const control = await questions.ask([reader], new Map(), terms)[0];
-  return control && control !== 'busy'
+  return control && typeof control === 'object'
     ? control.verdict !== 'rejected'
     : !(await schedulerOf(clock).share(rejectsPresent(state, reader)));
 }
