@@ -1,4 +1,4 @@
-import type { NodeId } from '@latchkey/raft';
+import type { NodeId, RaftStatus } from '@latchkey/raft';
 import type { Clock } from '@latchkey/replica';
 import { schedulerOf } from '@latchkey/scheduler';
 import { BEHAVIOURS, CLUSTER_IDENTITY, leaseId, type LeaseId } from '@latchkey/state-machine';
@@ -60,14 +60,10 @@ export function attachRollouts(
   const isEnabled = (): boolean => node.clusterVersion.current >= BEHAVIOURS.release2;
   const acceptanceCalls = new AcceptanceCalls({ ...calling, acceptances, returning, isEnabled });
   const readBarrier = (): Promise<unknown> => node.replica.readBarrier();
-  const order = new WriteOrder({
-    ...calling,
-    ...identity,
-    readBarrier,
-    leadership: () => node.replica.status(),
-    // By the end of the barrier, the leader has appended what it had received.
-    commitAll: () => readBarrier().then(() => proposer.propose([])),
-  });
+  const leadership = (): RaftStatus => node.replica.status();
+  // By the end of the barrier, the leader has appended what it had received.
+  const commitAll = (): Promise<unknown> => readBarrier().then(() => proposer.propose([]));
+  const order = new WriteOrder({ ...calling, ...identity, leadership, readBarrier, commitAll });
   const asking = {
     returning,
     questions: new Questions({ ...calling, ...identity }),
