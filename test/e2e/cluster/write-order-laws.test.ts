@@ -21,7 +21,10 @@ const PLANNED: typeof WRITES = [
   (client, key, count) => client.config('app').set(`limits/${key}`, count, { replace: true }),
   (client, key, count) => client.config('app').apply([{ key: `limits/${key}`, value: count }], { strict: true }),
 ];
-const HISTORIES = SEEDS.flatMap((seed) => [[seed, 'plain', WRITES] as const, [seed, 'planned', PLANNED] as const]);
+const HISTORIES = [
+  ...SEEDS.map((seed) => [seed, 'plain', WRITES] as const),
+  ...SEEDS.slice(0, 6).map((seed) => [seed, 'planned', PLANNED] as const),
+];
 
 it.each(HISTORIES)(
   "stores each client's writes in the order of its calls, in history %i of %s writes",

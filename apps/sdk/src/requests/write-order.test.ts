@@ -180,12 +180,20 @@ describe('a write that plans first', () => {
     [['db'], ['db/port'], ['1']],
     [['db/port'], ['db'], ['1']],
     [['a', 'db'], ['db'], ['1']],
-    [['db', 'db'], ['pool'], ['1', '2']],
+    [['db', 'db'], ['db'], ['1']],
     [['t/1'], ['t/10'], ['1', '2']],
     [['db/host', 'db/port'], ['pool'], ['1', '2']],
   ])('of %j and one of %j are sent as %j', async (one, other, expected) => {
     const apply = (keys: string[]) => ({ op: 'configApply', namespace: 'app', changes: keys.map((key) => ({ key })) });
     expect(await sent(calling(...Object([apply(one), apply(other)])))).toEqual(expected);
+  });
+
+  it('goes before later writes if it takes the place of an answered request', async () => {
+    const world = calling(...Object([IMPORT, SET]));
+    expect(await sent(world)).toEqual(['1']);
+    world.pipeline.responses([[1, 1, { revision: 1 }]]);
+    world.call(Object(IMPORT), { inPlaceOf: 1 });
+    expect(await sent(world)).toEqual(['3']);
   });
 
   it('gives up its turn when it fails, and counts as unanswered until then', async () => {

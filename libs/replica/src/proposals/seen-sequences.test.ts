@@ -111,3 +111,13 @@ describe('sequences a leadership has seen', () => {
     expect(seen.add(TERM, sent(2, runs - 1))).toBe('new');
   });
 });
+
+it('starts each leadership without the incarnations of the last one', () => {
+  const seen = seenByLeaderOf(TERM);
+  const incarnations = Array.from({ length: MAX_TRACKED_INCARNATIONS + 1 }, (_, at) => RUN + at);
+  for (const incarnation of incarnations) seen.add(TERM, sent(1, incarnation));
+  const next = term(TERM + 1);
+  seen.begin(next);
+  const [exited, tracked] = [sent(1, RUN), sent(1, RUN + MAX_TRACKED_INCARNATIONS)];
+  expect([seen.add(next, tracked), seen.add(next, exited)]).toEqual(['new', 'new']);
+});

@@ -39,6 +39,9 @@ accepted:
         - '[] → ["Stryker was here"]'
         - '[] → ["Stryker was here"] (2)'
   libs/replica/src/proposals/repeats.ts:
+    - speed: Only frees memory sooner. The applied entries are dropped again before each use.
+      mutants:
+        - this.forgetApplied(); → ;
     - equivalent: A text has no index, so it counts as applied and is dropped.
       mutants:
         - '[] → ["Stryker was here"]'

@@ -105,9 +105,10 @@ describe('the check of writes', () => {
   it('is told of the end of a proposal, even of one that fails', async () => {
     const { propose, ended, codesOf } = world();
     const commands = [set('a')];
+    await codesOf(commands);
     propose.mockRejectedValue(NO_LEADER);
     await expect(codesOf(commands)).rejects.toBe(NO_LEADER);
-    expect(ended.mock.calls).toEqual([[commands, NO_LEADER]]);
+    expect(ended.mock.calls).toEqual([[commands], [commands, NO_LEADER]]);
   });
 
   it('is repeated if the leader has changed since, but not for ever', async () => {
