@@ -15,11 +15,13 @@ const WRITES: ((client: Latchkey, key: string, count: number) => Promise<{ revis
   (client, key, count) => client.config('app').set(`limits/${key}`, count),
 ];
 
-/** Of one setting. All but the first plan first. */
+/** All but the first plan first. */
 const PLANNED: typeof WRITES = [
   (client, key, count) => client.config('app').set(`limits/${key}`, count),
   (client, key, count) => client.config('app').set(`limits/${key}`, count, { replace: true }),
   (client, key, count) => client.config('app').apply([{ key: `limits/${key}`, value: count }], { strict: true }),
+  (client, key, count) => client.config('app').set(`limits/other-${key}`, count, { strict: true }),
+  (client, key, count) => client.config('order').set(key, count, { replace: true }),
 ];
 const HISTORIES = [
   ...SEEDS.map((seed) => [seed, 'plain', WRITES] as const),

@@ -33,7 +33,8 @@ export type PendingRequest = {
   readonly refresh: ((nowMs: number) => ClientRequest) | null;
   /** The session under which it was first sent. Null until then, and for requests without one. */
   session: string | null;
-  readonly deadlineMs: number;
+  /** See `WriteOrder.restartTimeouts` for when it moves. */
+  deadlineMs: number;
   /** See `CallOptions`. */
   readonly awaitsResponse?: (() => boolean) | undefined;
   /** Whether it was sent on the current connection and has no response yet. */

@@ -158,9 +158,11 @@ export class RequestPipeline implements RequestPort {
   }
 
   responses(frame: ResponseFrame): void {
+    let endsTurn = false;
     for (const [id, ok, payload] of frame) {
       const pending = this.#pending.get(id);
       if (pending === undefined) continue;
+      const takesTurns = this.order.takesTurns(pending);
       if (ok === 1) {
         if (needsLeader(pending)) {
           this.servedCount += 1;
@@ -174,7 +176,9 @@ export class RequestPipeline implements RequestPort {
       } else if (pending.sent) {
         this.#refused(pending, payload);
       }
+      endsTurn ||= takesTurns && !this.#pending.has(pending.id);
     }
+    if (endsTurn) this.order.restartTimeouts(this.parts.clock.nowMs() + this.requestTimeoutMs);
     if (this.#outbox.length > 0 || this.#followUps.size > 0) this.#scheduleFlush();
   }
 

@@ -1,6 +1,6 @@
 import type { ClientRequest } from '@latchkey/contracts';
 import { describe, expect, it } from 'vitest';
-import { A_MOMENT_MS, ClientWorld, NODE_1, track } from '../test-support/client-world.js';
+import { A_MOMENT_MS, ClientWorld, NODE_1, REQUEST_TIMEOUT_MS, track } from '../test-support/client-world.js';
 import { refusal } from '../test-support/fake-store.js';
 import { ACQUIRE, BACKOFF_MS, GET, PipelineWorld, PUT, RELEASE, THROTTLED } from '../test-support/pipeline-world.js';
 import { MAX_ID_WINDOW } from './request-limits.js';
@@ -129,11 +129,13 @@ describe('a write that plans first', () => {
   it.each([
     SET,
     IMPORT,
-    { op: 'configChange', namespace: 'app', changes: [{ key: 'k' }] },
+    { ...IMPORT, namespace: 'team' },
+    { op: 'configApply', namespace: 'team', changes: [{ key: 'other' }] },
+    { op: 'configChange', namespace: 'team', changes: [{ key: 'k' }] },
     { op: 'configUndo', namespace: 'app', dryRun: true },
     { op: 'configRollback', namespace: 'app', dryRun: false },
     deletion({ key: SET.key }),
-    deletion({ prefix: 'config/' }),
+    deletion({ prefix: 'con' }),
     deletion({ prefix: 'config/app/db/' }),
     deletion({ from: 'a', to: 'z' }),
     txn({ success: [PUT, SET] }),
@@ -154,15 +156,15 @@ describe('a write that plans first', () => {
   it.each([
     PUT,
     GET,
-    { ...PUT, key: 'config/apple/k' },
-    { ...IMPORT, namespace: 'team' },
+    { ...PUT, key: 'configs/app/k' },
     { ...IMPORT, dryRun: true },
-    { op: 'configChange', namespace: 'team', changes: [{ key: 'k' }] },
     { op: 'configUndo', namespace: 'app', dryRun: true, check: true },
     { op: 'configStatus', namespace: 'app' },
     deletion({ key: 'k' }),
     deletion({ from: 'jobs/1', to: 'jobs/9' }),
-    deletion({ prefix: 'config/team/' }),
+    deletion({ from: 'a', to: 'config/' }),
+    deletion({ from: 'config0', to: 'z' }),
+    deletion({ prefix: 'jobs/' }),
     txn({ compare: [{ range: { key: 'k' } }], success: [PUT] }),
     txn({ success: [PUT, { ...PUT, key: 'other' }] }),
     txn({}),
@@ -175,17 +177,32 @@ describe('a write that plans first', () => {
     expect(await sent(calling(...Object([other, IMPORT])))).toEqual(['1', '2']);
   });
 
+  it.each([undefined, 'INVALID_ARGUMENT'] as const)(
+    'gives each waiting write a whole timeout after %s',
+    async (error) => {
+      const world = new PipelineWorld();
+      const writes = [SET, IMPORT, IMPORT, SET, IMPORT, SET].map((each) => world.call(Object(each)));
+      for (const id of [1, 2, 3, 4, 5, 6]) {
+        expect(await sent(world, REQUEST_TIMEOUT_MS - 1)).toEqual([`${id}`]);
+        await world.respond(id, error);
+      }
+      expect(writes.map(({ state }) => state)).toEqual(writes.map(() => (error ? 'rejected' : 'resolved')));
+    },
+  );
+
   it.each([
-    [['db'], ['db'], ['1']],
-    [['db'], ['db/port'], ['1']],
-    [['db/port'], ['db'], ['1']],
-    [['a', 'db'], ['db'], ['1']],
-    [['db', 'db'], ['db'], ['1']],
-    [['t/1'], ['t/10'], ['1', '2']],
-    [['db/host', 'db/port'], ['pool'], ['1', '2']],
-  ])('of %j and one of %j are sent as %j', async (one, other, expected) => {
-    const apply = (keys: string[]) => ({ op: 'configApply', namespace: 'app', changes: keys.map((key) => ({ key })) });
-    expect(await sent(calling(...Object([apply(one), apply(other)])))).toEqual(expected);
+    ['a put', [IMPORT, IMPORT, PUT], 3, undefined],
+    ['a read', [IMPORT, IMPORT, { ...GET, key: SET.key }], 3, undefined],
+    ['a refusal that is retried', [IMPORT, IMPORT], 1, 'UNAVAILABLE'],
+    ['a write that it did not wait for', [SET, SET, IMPORT], 1, undefined],
+  ] as const)('gets no more time from the response to %s', async (_name, [first, second, ...others], id, error) => {
+    const world = calling(Object(first));
+    const write = world.call(Object(second));
+    for (const other of others) world.call(Object(other));
+    await sent(world, REQUEST_TIMEOUT_MS / 2);
+    await world.respond(id, error);
+    await sent(world, REQUEST_TIMEOUT_MS / 2 + 1);
+    expect(write.state).toBe('rejected');
   });
 
   it('goes before later writes if it takes the place of an answered request', async () => {

@@ -1,5 +1,5 @@
 import { isOrderedWrite, type ErrorBody, type SentRequest } from '@latchkey/contracts';
-import type { PendingRequest } from './pending-request.js';
+import { isUnexecuted, type PendingRequest } from './pending-request.js';
 import { PlannedWrites } from './planned-writes.js';
 
 /**
@@ -54,15 +54,25 @@ export class WriteOrder {
   mustWait(pending: PendingRequest, currentSession: string | null): boolean {
     const { earlier, session } = pending;
     if (earlier !== null && (!earlier.sent || earlier.session !== (session ?? currentSession))) return true;
-    return this.#awaitsResponse(pending);
+    return this.#planned.holdsBack(pending, this.#last);
   }
 
   /** Whether an earlier write that it must follow is unanswered. */
   readonly awaitsEarlier = (pending: PendingRequest): boolean =>
-    pending.earlier !== null || this.#awaitsResponse(pending);
+    pending.earlier !== null || this.#planned.holdsBack(pending, this.#last);
 
-  #awaitsResponse(pending: PendingRequest): boolean {
-    return !this.#planned.isEmpty && this.#planned.holdsBack(pending, this.#last);
+  /** Whether other writes may be waiting for the response to this one. */
+  takesTurns(pending: PendingRequest): boolean {
+    return this.#planned.takesTurns(pending);
+  }
+
+  /** Moves the deadlines of the writes that wait for their turn, so that each has the time of an awaited call. */
+  restartTimeouts(deadlineMs: number): void {
+    const restart = (pending: PendingRequest): void => {
+      if (isUnexecuted(pending)) pending.deadlineMs = Math.max(pending.deadlineMs, deadlineMs);
+    };
+    for (const pending of this.#planned.all()) restart(pending);
+    for (let pending = this.#last; pending !== null; pending = pending.earlier) restart(pending);
   }
 
   readonly toSend = ({ request, earlier }: PendingRequest): SentRequest =>

@@ -29,13 +29,6 @@ accepted:
     - equivalent: A planned write is not among the ordered ones, so their ranks differ.
       mutants:
         - other.rank < pending.rank → other.rank <= pending.rank (2)
-    - equivalent: An empty list cannot be reduced, which gives null too. An unknown operation names no setting.
-      mutants:
-        - prefixes.length === 0 → false
-        - '[] → ["Stryker was here"]'
-    - equivalent: A slice ends with its text.
-      mutants:
-        - length < one.length → length <= one.length
     - speed: A retry searches the earlier writes again, and finds none.
       mutants:
         - this.#cleared.add(pending); → ;
