@@ -110,6 +110,12 @@ export function abandonmentError(pending: PendingRequest, why: string, endpoints
   return new UnavailableError(`${op}: ${why} (${lastAnswer}); request not executed`, { cause, details });
 }
 
+export function missedTurnError({ request }: PendingRequest): Error {
+  return new UnavailableError(
+    `${request.op}: its deadline passed behind an earlier write of settings; request not executed`,
+  );
+}
+
 /** Whether no attempt has taken effect or still can, so that the request may be sent under a new id. */
 export function isUnexecuted({ sent, maybeDone }: PendingRequest): boolean {
   return !sent && !maybeDone;

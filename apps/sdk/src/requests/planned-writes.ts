@@ -54,7 +54,7 @@ function isPlanned({ kind, request }: PendingRequest): boolean {
   return !('dryRun' in request && request.dryRun) || (request.op === 'configUndo' && request.check !== true);
 }
 
-function namesSettings(request: ClientRequest | WireOperation): boolean {
+export function namesSettings(request: ClientRequest | WireOperation): boolean {
   try {
     if (request.op === 'put') return hasSettings(request);
     if (request.op !== 'txn') return 'range' in request ? hasSettings(request.range) : 'namespace' in request;

@@ -14,8 +14,8 @@ import { buildFrames } from './frame-builder.js';
 import { IdWindow } from './id-window.js';
 import { LargeRequests } from './large-requests.js';
 import { isOutsideWindow, needsLeader, SERVICE_PROBE } from './operation-traits.js';
-import { dueMsOf, newPendingRequest, type PendingRequest } from './pending-request.js';
-import { abandonmentError, byRank, cancelledError, isWrite, refusalError } from './pending-request.js';
+import { dueMsOf, missedTurnError, newPendingRequest, type PendingRequest } from './pending-request.js';
+import { abandonmentError, byRank, cancelledError, isUnexecuted, isWrite, refusalError } from './pending-request.js';
 import type { PipelineParts } from './pipeline-parts.js';
 import { isFullFor, MAX_ID_WINDOW, tooManyPending } from './request-limits.js';
 import type { Call, CallOptions, ExactRequest, RequestPort } from './request-port.js';
@@ -349,14 +349,23 @@ export class RequestPipeline implements RequestPort {
   #expire(nowMs: number): number {
     let earliestMs = Number.POSITIVE_INFINITY;
     const isLinkBusy = this.parts.isLinkBusy?.() === true;
+    const overdue = new Map<PendingRequest, Error>();
     for (const pending of this.#pending.all()) {
       const dueMs = dueMsOf(pending, nowMs, isLinkBusy);
-      if (dueMs <= nowMs)
-        this.#fail(pending, abandonmentError(pending, 'its deadline passed', this.parts.whyUnanswered?.()));
+      if (dueMs <= nowMs) overdue.set(pending, this.#timeoutError(pending));
       else if (dueMs < earliestMs) earliestMs = dueMs;
     }
+    // Only now, because an error depends on the writes before it.
+    for (const [pending, error] of overdue) this.#fail(pending, error);
     // The expired requests no longer occupy the window.
     this.#scheduleFlush();
     return earliestMs;
+  }
+
+  #timeoutError(pending: PendingRequest): Error {
+    const endpoints = this.parts.whyUnanswered?.();
+    if (endpoints === undefined && isUnexecuted(pending) && this.order.awaitsTurn(pending))
+      return missedTurnError(pending);
+    return abandonmentError(pending, 'its deadline passed', endpoints);
   }
 }

@@ -205,6 +205,37 @@ describe('a write that plans first', () => {
     expect(write.state).toBe('rejected');
   });
 
+  it('delays a write of another key by one timeout at most', async () => {
+    const world = calling(...Object([IMPORT, IMPORT, IMPORT]));
+    const set = world.call(SET);
+    await sent(world, 100);
+    world.call(PUT);
+    await sent(world, REQUEST_TIMEOUT_MS / 2);
+    await world.respond(1);
+    expect(await sent(world, REQUEST_TIMEOUT_MS / 2 - 99)).toEqual(['2', '5']);
+    expect(set.state).toBe('rejected');
+  });
+
+  it('gives no more time to a put that is being refused', async () => {
+    const world = new PipelineWorld();
+    const [put] = [PUT, IMPORT].map((each) => world.call(Object(each)));
+    await sent(world, REQUEST_TIMEOUT_MS - 1);
+    await world.respond(1, 'OVERLOADED');
+    await world.respond(2);
+    await sent(world, 2);
+    expect(put?.state).toBe('rejected');
+  });
+
+  it.each([
+    [undefined, 'configImport: its deadline passed behind an earlier write of settings; request not executed'],
+    ['down', expect.stringContaining('its deadline passed (')],
+  ])('names the cause if its turn never comes, and the endpoints are %s', async (endpoints, message) => {
+    const world = new PipelineWorld({ whyUnanswered: () => endpoints });
+    const errors = [IMPORT, IMPORT].map((each) => world.pipeline.call(Object(each)).catch((error) => error));
+    await sent(world, REQUEST_TIMEOUT_MS + 1);
+    expect(await Promise.all(errors)).toMatchObject([{ code: 'OUTCOME_UNKNOWN' }, { code: 'UNAVAILABLE', message }]);
+  });
+
   it('goes before later writes if it takes the place of an answered request', async () => {
     const world = calling(...Object([IMPORT, SET]));
     expect(await sent(world)).toEqual(['1']);

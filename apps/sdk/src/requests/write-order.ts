@@ -1,6 +1,6 @@
 import { isOrderedWrite, type ErrorBody, type SentRequest } from '@latchkey/contracts';
 import { isUnexecuted, type PendingRequest } from './pending-request.js';
-import { PlannedWrites } from './planned-writes.js';
+import { namesSettings, PlannedWrites } from './planned-writes.js';
 
 /**
  * Keeps a client's writes in order without waiting for their responses. Each names the unanswered write before it, and
@@ -54,25 +54,32 @@ export class WriteOrder {
   mustWait(pending: PendingRequest, currentSession: string | null): boolean {
     const { earlier, session } = pending;
     if (earlier !== null && (!earlier.sent || earlier.session !== (session ?? currentSession))) return true;
-    return this.#planned.holdsBack(pending, this.#last);
+    return this.awaitsTurn(pending);
   }
 
   /** Whether an earlier write that it must follow is unanswered. */
-  readonly awaitsEarlier = (pending: PendingRequest): boolean =>
-    pending.earlier !== null || this.#planned.holdsBack(pending, this.#last);
+  readonly awaitsEarlier = (pending: PendingRequest): boolean => pending.earlier !== null || this.awaitsTurn(pending);
+
+  /** Whether it is a write of settings that cannot be sent before the response to an earlier one. */
+  awaitsTurn(pending: PendingRequest): boolean {
+    return this.#planned.holdsBack(pending, this.#last);
+  }
 
   /** Whether other writes may be waiting for the response to this one. */
   takesTurns(pending: PendingRequest): boolean {
     return this.#planned.takesTurns(pending);
   }
 
-  /** Moves the deadlines of the writes that wait for their turn, so that each has the time of an awaited call. */
+  /**
+   * Moves the deadlines of the writes of settings that wait for their turn, so that each has the time of an awaited
+   * call. One that delays a write of other keys keeps its deadline: that may be the record of a job.
+   */
   restartTimeouts(deadlineMs: number): void {
     const restart = (pending: PendingRequest): void => {
       if (isUnexecuted(pending)) pending.deadlineMs = Math.max(pending.deadlineMs, deadlineMs);
     };
     for (const pending of this.#planned.all()) restart(pending);
-    for (let pending = this.#last; pending !== null; pending = pending.earlier) restart(pending);
+    for (let each = this.#last; each !== null && namesSettings(each.request); each = each.earlier) restart(each);
   }
 
   readonly toSend = ({ request, earlier }: PendingRequest): SentRequest =>
