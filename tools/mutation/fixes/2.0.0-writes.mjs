@@ -94,6 +94,15 @@ export const FIXES_2_0_WRITES = [
     undoes: { release: '2.0.0', fix: 'now take turns' },
   },
   {
+    id: 'check-overlooks-earlier-write',
+    breaks: 'a write is checked without the unawaited ones before it',
+    file: 'libs/node-service/src/config/write-check/dependent-writes.ts',
+    find: 'round.mustPrecede(write.command, readers)',
+    replace: 'false',
+    tests: ['test/e2e/live/unawaited-writes.test.ts', '--testNamePattern=in view of'],
+    undoes: { release: '2.0.0', fix: 'in view of its earlier ones' },
+  },
+  {
     id: 'hung-node-silences-its-readers',
     breaks: 'an invalid write passes while the node of its reader hangs',
     file: 'libs/node-service/src/config/readers/questions.ts',

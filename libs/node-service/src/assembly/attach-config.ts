@@ -19,6 +19,7 @@ import { SchemaChecker } from '../config/commit/schema-checker.js';
 import { SessionOrder } from '../config/commit/session-order.js';
 import { ValidatingProposer } from '../config/commit/validating-proposer.js';
 import { auditForce } from '../config/write-check/audit-force.js';
+import { DependentWrites } from '../config/write-check/dependent-writes.js';
 import { WriteCheck } from '../config/write-check/write-check.js';
 
 type ConfigCore = {
@@ -37,7 +38,7 @@ export function attachConfig(
   past: PastValues,
   { random, configJobs: jobs = inProcessJobs(new ValidatorCache()) }: Plugs,
   asking: Pick<AttachedRollouts, 'questions' | 'returning' | 'concurrent'>,
-): Pick<ExecutorParts, 'proposer' | 'config' | 'readBarrier'> {
+): Pick<ExecutorParts, 'proposer' | 'dependent' | 'config' | 'readBarrier'> {
   const { node, clock, options: limits } = core;
   const { reader } = node.state;
   const readBarrier = (): Promise<unknown> => node.serving.readBarrier();
@@ -70,6 +71,7 @@ export function attachConfig(
   });
   return {
     proposer,
+    dependent: new DependentWrites(reader, clock),
     readBarrier,
     config: {
       reader,

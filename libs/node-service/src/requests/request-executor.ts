@@ -18,7 +18,7 @@ import { remainingSince } from '../handlers/lease-handlers.js';
 import type { RandomSource } from '../ports/random.js';
 import type { HandlerParts } from '../handlers/handler.js';
 import { leaseIdOfKey, randomLeaseId } from '../leases/new-lease-id.js';
-import type { BatchResult, Proposer } from '../cluster/log/proposer.js';
+import type { BatchResult } from '../cluster/log/proposer.js';
 import { answerOf, commandOf, handlerOf, isHandledBy, needsOfRequest, type RequestWith } from './handlers.js';
 import { TOO_MANY_LEASES } from '../wire/wire-error.js';
 import { quotaExceeded } from '../cluster/store/quota-alarm.js';
@@ -32,6 +32,8 @@ import { ReadRequests } from './read-requests.js';
 import { commandOrigin, needsOfOrigin, type RequestOrigin } from './request-origin.js';
 import type { ReadSink } from '../call/read-sink.js';
 import { Review } from '../config/planner/review.js';
+import type { ValidatingProposer } from '../config/commit/validating-proposer.js';
+import type { AfterEarlier, DependentWrites } from '../config/write-check/dependent-writes.js';
 import { isQuestionId } from '../config/readers/questions.js';
 import { rejectingMasks } from '../config/secrets/masked-readers.js';
 import { endOfBatch } from '../cluster/log/batch-weight.js';
@@ -60,7 +62,8 @@ type Prepared = {
 };
 
 export type ExecutorParts = HandlerParts & {
-  readonly proposer: Pick<Proposer, 'propose' | 'isGated'>;
+  readonly proposer: Pick<ValidatingProposer, 'propose' | 'isGated'>;
+  readonly dependent: Pick<DependentWrites, 'inParts'>;
   readonly access: AccessControl;
   readonly quotas?: Pick<IdentityQuotas, 'reserve' | 'settle'>;
   readonly early?: Pick<EarlyRenewals, 'loading' | 'renew' | 'extend'>;
@@ -129,7 +132,9 @@ export class RequestExecutor {
     }
     for (let start = 0; start < writes.length;) {
       const end = endOfBatch(writes, start);
-      void this.write(start === 0 && end === writes.length ? writes : writes.slice(start, end), caller);
+      const batch = start === 0 && end === writes.length ? writes : writes.slice(start, end);
+      if (origin.type !== 'session') void this.write(batch, caller);
+      else this.parts.dependent.inParts(origin.leaseId, batch, (part, after) => this.write(part, caller, after));
       start = end;
     }
     if (reads.length > 0) this.reads.execute(reads, caller);
@@ -187,11 +192,11 @@ export class RequestExecutor {
     failAll([write], denial, caller.sink);
   }
 
-  private async write(writes: readonly Prepared[], caller: Caller): Promise<void> {
+  private async write(writes: readonly Prepared[], caller: Caller, after?: AfterEarlier): Promise<void> {
     const sentAtMs = this.parts.clock.nowMs();
     try {
       const source = this.sourceOf(writes, caller);
-      const result = await this.propose(writes, source);
+      const result = await this.propose(writes, source, after);
       this.answer(
         writes,
         mayRepeat(result) ? await this.repeat(writes, caller, source, result) : result,
@@ -262,9 +267,14 @@ export class RequestExecutor {
     return this.parts.access.originOf(principal, commandOrigin(origin, writes, this.parts.reader.clusterVersion));
   }
 
-  private propose(writes: readonly Prepared[], source: CommandOrigin): Promise<BatchResult> {
+  private propose(writes: readonly Prepared[], source: CommandOrigin, after?: AfterEarlier): Promise<BatchResult> {
     const commands = writes.map(({ command }) => command);
-    return this.parts.proposer.propose(commands, source, writes.every(mustQueue) ? whileQueued(writes) : undefined);
+    return this.parts.proposer.propose(
+      commands,
+      source,
+      writes.every(mustQueue) ? whileQueued(writes) : undefined,
+      after,
+    );
   }
 
   /** Proposes the writes again if their refusal may no longer hold. */

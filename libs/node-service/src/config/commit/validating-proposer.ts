@@ -21,6 +21,7 @@ import type { SessionOrder } from './session-order.js';
 import type { SecretWrites } from '../secrets/secret-writes.js';
 import { changeCommandOf, skippedCheckOf } from '../settings/config-command.js';
 import type { ConcurrentWrites } from '../write-check/concurrent-writes.js';
+import type { AfterEarlier } from '../write-check/dependent-writes.js';
 import { maySetOrDelete } from '../write-check/intended-writes.js';
 import type { WriteCheck } from '../write-check/write-check.js';
 import { sweepsSettings } from '../secrets/secret-puts.js';
@@ -103,9 +104,10 @@ export class ValidatingProposer {
     commands: readonly Command[],
     origin: CommandOrigin = NO_ORIGIN,
     options?: ProposeOptions,
+    afterEarlier?: AfterEarlier,
   ): Promise<BatchResult> {
     if (commands.some(maySetOrDelete) || commands.some(sweepsSettings))
-      return this.attempt(commands, origin, MAX_ATTEMPTS);
+      return this.attempt(commands, origin, MAX_ATTEMPTS, afterEarlier);
     // A client that closes revokes its session, which must not overtake the writes that it has sent.
     const [first] = commands;
     const session = first?.type === 'leaseRevoke' ? first.leaseId : origin.type === 'session' ? origin.leaseId : null;
@@ -166,10 +168,14 @@ export class ValidatingProposer {
     commands: readonly Command[],
     origin: CommandOrigin,
     attemptsLeft: number,
+    afterEarlier?: AfterEarlier,
   ): Promise<BatchResult> {
     // A lagging node may lack a secret. `apply` would refuse the plain value too, but only once it is in every store.
     const caughtUp = this.parts.readBarrier();
-    const validating = caughtUp
+    // The wait counts towards the hold on the session, because a repeat of an earlier write queues behind this one.
+    const validating = (
+      afterEarlier === undefined ? caughtUp : caughtUp.then(afterEarlier).then(this.parts.readBarrier)
+    )
       .then(() => this.validate(commands, origin))
       .then((validated) => this.reviewed(validated, origin, commands));
     const { concurrent } = this.parts;

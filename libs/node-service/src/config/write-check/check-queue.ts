@@ -4,7 +4,7 @@ import { wireError, type WireError } from '../../wire/wire-error.js';
 /** While a reader is silent, each check waits for it in vain, so the next begins after this time. */
 const MAX_SILENT_TURN_MS = 100;
 /** By then, a client with the default time-out has given up. */
-const MAX_QUEUED_MS = 10_000;
+export const MAX_QUEUED_MS = 10_000;
 
 type Queue = { last: Promise<void> | null; hasSilentReader: boolean };
 

@@ -3,6 +3,8 @@ import { intendedWrites } from './intended-writes.js';
 
 /** Into how many parts a refused group is split. Each level can wait for a silent reader, so there are few. */
 const PARTS = 8;
+/** One question about a group says nothing of the states between its writes, so it is kept for larger bursts. */
+export const MAX_SINGLY_CHECKED = 8;
 
 type Group = readonly Command[];
 
@@ -24,7 +26,7 @@ export function jointGroups(reader: StateReader, commands: Group): readonly Grou
       written = isPlainWrite(command) ? keys : null;
     }
   }
-  return groups;
+  return groups.flatMap((group) => (group.length > MAX_SINGLY_CHECKED ? [group] : group.map((each) => [each])));
 }
 
 export function partsOf(group: Group): readonly Group[] {

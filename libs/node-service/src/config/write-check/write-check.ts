@@ -104,11 +104,13 @@ export class WriteCheck {
     const { reader } = this.parts;
     const [[first, second], layers] = [group, intendedWrites(reader, group)];
     if (first !== undefined && second === undefined) return [await this.judge(layers, { ...shared, ...roleOf(first) })];
-    if (await this.judge(layers, { ...shared, isAsked: false, mayBeHidden: true }))
-      return this.judgeGroups(partsOf(group), shared);
-    return Promise.all(
+    const hidden = await Promise.all(
       group.map((each) => this.judgeEffect(intendedWrites(reader, [each]), { ...shared, ...roleOf(each) })),
     );
+    // The others must be valid without a write that is refused.
+    const isRefused =
+      hidden.some(Boolean) || (await this.judge(layers, { ...shared, isAsked: false, mayBeHidden: true }));
+    return isRefused ? this.judgeGroups(partsOf(group), shared) : hidden;
   }
 
   private judge(layers: Layers, terms: Terms): Promise<WireError | null> {

@@ -1,0 +1,101 @@
+// A client's unawaited writes of settings are checked as if it had awaited each.
+import type { ConfigClient, Latchkey } from '@latchkey/sdk';
+import { expect, it } from 'vitest';
+import { z } from 'zod';
+import { seededRandom } from '../../../libs/raft/src/random-source.js';
+import { Fleet } from './fleet.js';
+
+type Write = (base: ConfigClient, prod: ConfigClient, client: Latchkey) => Promise<unknown>;
+
+const FORCE = { force: true };
+const Range = z
+  .looseObject({ min: z.int().default(0), max: z.int(), bad: z.never().optional() })
+  .refine(({ min, max }) => min <= max);
+const set =
+  (key: string, value: unknown, options = {}): Write =>
+  (base) =>
+    base.set(key, value, options);
+const others = (count: number) => Array.from({ length: count }, (_, at) => set(`limits/other-${at}`, at));
+
+/** Starts from min 1 and max 10, in the first of two layers. */
+async function outcomeOf(fleet: Fleet, name: string, writes: readonly Write[], isAwaited: boolean) {
+  const layers = [`${name}-base`, `${name}-prod`] as const;
+  const [base, prod] = [fleet.operator.config(layers[0]), fleet.operator.config(layers[1])];
+  await fleet.set(1, 'limits/min', layers[0]);
+  await fleet.set(10, 'limits/max', layers[0]);
+  const { client } = await fleet.add({ layers, validate: Range });
+  const results = [];
+  for (const write of writes) {
+    const result = write(base, prod, fleet.operator).then(
+      () => 'ok',
+      ({ code }) => code,
+    );
+    results.push(result);
+    if (isAwaited) await fleet.finish(result);
+  }
+  const codes = await fleet.finish(Promise.all(results));
+  const stored = await fleet.finish(Promise.all([base.getAll(), prod.getAll()]));
+  await fleet.finish(client.close());
+  return { codes, stored: stored.map((entries) => entries.map(({ key, value }) => [key, value])) };
+}
+
+it.each<[string, Write[], string[]]>([
+  ['a forced write', [set('limits/max', 5, FORCE), set('limits/min', 8)], ['ok', 'STRICT_REFUSED']],
+  ['a forced write that makes room', [set('limits/max', 100, FORCE), set('limits/min', 50)], ['ok', 'ok']],
+  ['a deletion below', [(base) => base.delete('limits/min'), set('limits', { min: 6 })], ['ok', 'ok']],
+  ['a key below', [set('limits/x', 1), set('limits', { x: 2 })], ['ok', 'STRICT_REFUSED']],
+  ['a later layer', [(_, prod) => prod.set('limits/max', 20), set('limits/max', 30)], ['ok', 'STRICT_REFUSED']],
+  ['a later write that makes room', [set('limits/min', 50), set('limits/max', 100)], ['STRICT_REFUSED', 'ok']],
+  [
+    'a deletion that fulfils its condition',
+    [(base) => base.delete('limits/min'), set('limits/min', 50, { ifRevision: 0 })],
+    ['ok', 'STRICT_REFUSED'],
+  ],
+])('checks a write in view of %s', async (_name, writes, codes) => {
+  const fleet = await Fleet.start();
+  const outcome = await outcomeOf(fleet, 'unawaited', writes, false);
+  expect(outcome.codes).toEqual(codes);
+  expect(outcome).toEqual(await outcomeOf(fleet, 'awaited', writes, true));
+});
+
+it.each<[string, Write[]]>([
+  [
+    'is refused, and one of its keys is written again',
+    [set('limits/max', 100), set('limits/min', 50), ...others(20), set('limits/bad', 1), set('limits/max', 20)],
+  ],
+  [
+    'is valid only with a write that no reader would see',
+    [(_, prod) => prod.set('limits', { max: 100 }), set('limits/min', 50), ...others(20)],
+  ],
+])('stores valid settings if a large burst %s', async (name, writes) => {
+  const fleet = await Fleet.start();
+
+  if (name.includes('no reader'))
+    for (const prefix of ['unawaited', 'awaited']) await fleet.set(10, 'limits/max', `${prefix}-prod`);
+  expect(await outcomeOf(fleet, 'unawaited', writes, false)).toEqual(await outcomeOf(fleet, 'awaited', writes, true));
+  const { live } = await fleet.add({ layers: ['unawaited-base', 'unawaited-prod'], validate: Range });
+  expect(Range.safeParse(live.value).success).toBe(true);
+});
+
+it.each([1, 3])('gives generated writes the outcome of awaited ones, on %i nodes', async (nodes) => {
+  const fleet = await Fleet.start({ nodes });
+  for (let seed = 1; seed <= 6; seed += 1) {
+    const random = seededRandom(seed * nodes, 'unawaited writes');
+    const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)] ?? expect.fail();
+    const writes = Array.from({ length: 12 }, (): Write => {
+      const [key, value, isProd] = [pick(['min', 'max']), pick([2, 5, 8, 50, 100]), pick([false, false, true])];
+      const options = pick([{}, {}, {}, FORCE, { ifRevision: 0 }, { strict: true }]);
+      const write = pick<(config: ConfigClient, client: Latchkey) => Promise<unknown>>([
+        (config) => config.set(`limits/${key}`, value, options),
+        (config) => config.set(`limits/${key}`, value, options),
+        (config) => config.set('limits', { [key]: value }, options),
+        (config) => config.delete(`limits/${key}`),
+        (config, client) => client.kv.put(`config/${config.namespace}/limits/${key}`, `${value}`),
+        (config, client) => client.kv.delete({ prefix: `config/${config.namespace}/limits/mi` }),
+      ]);
+      return (base, prod, client) => write(isProd ? prod : base, client);
+    });
+    const awaited = await outcomeOf(fleet, `awaited-${seed}`, writes, true);
+    expect(await outcomeOf(fleet, `unawaited-${seed}`, writes, false), `seed ${seed}`).toEqual(awaited);
+  }
+});
