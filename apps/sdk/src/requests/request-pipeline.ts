@@ -363,9 +363,7 @@ export class RequestPipeline implements RequestPort {
   }
 
   #timeoutError(pending: PendingRequest): Error {
-    const endpoints = this.parts.whyUnanswered?.();
-    if (endpoints === undefined && isUnexecuted(pending) && this.order.awaitsTurn(pending))
-      return missedTurnError(pending);
-    return abandonmentError(pending, 'its deadline passed', endpoints);
+    if (this.#connected && isUnexecuted(pending) && this.order.awaitsTurn(pending)) return missedTurnError(pending);
+    return abandonmentError(pending, 'its deadline passed', this.parts.whyUnanswered?.());
   }
 }

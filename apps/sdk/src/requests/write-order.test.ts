@@ -227,11 +227,13 @@ describe('a write that plans first', () => {
   });
 
   it.each([
-    [undefined, 'configImport: its deadline passed behind an earlier write of settings; request not executed'],
-    ['down', expect.stringContaining('its deadline passed (')],
-  ])('names the cause if its turn never comes, and the endpoints are %s', async (endpoints, message) => {
-    const world = new PipelineWorld({ whyUnanswered: () => endpoints });
+    [true, 'configImport: its deadline passed behind an earlier write of settings; request not executed'],
+    [false, expect.stringContaining('its deadline passed (')],
+  ])('names the cause if its turn never comes, and being connected is %s', async (isConnected, message) => {
+    const world = new PipelineWorld({ whyUnanswered: () => 'no node' });
     const errors = [IMPORT, IMPORT].map((each) => world.pipeline.call(Object(each)).catch((error) => error));
+    await sent(world);
+    if (!isConnected) world.pipeline.disconnected();
     await sent(world, REQUEST_TIMEOUT_MS + 1);
     expect(await Promise.all(errors)).toMatchObject([{ code: 'OUTCOME_UNKNOWN' }, { code: 'UNAVAILABLE', message }]);
   });
