@@ -1,9 +1,9 @@
 // A client's unawaited writes of settings are checked as if it had awaited each.
 import type { ConfigClient, Latchkey } from '@latchkey/sdk';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { seededRandom } from '../../../libs/raft/src/random-source.js';
-import { Fleet } from './fleet.js';
+import { Fleet, gate, Limits } from './fleet.js';
 
 type Write = (base: ConfigClient, prod: ConfigClient, client: Latchkey) => Promise<unknown>;
 
@@ -75,6 +75,49 @@ it.each<[string, Write[]]>([
   expect(await outcomeOf(fleet, 'unawaited', writes, false)).toEqual(await outcomeOf(fleet, 'awaited', writes, true));
   const { live } = await fleet.add({ layers: ['unawaited-base', 'unawaited-prod'], validate: Range });
   expect(Range.safeParse(live.value).success).toBe(true);
+});
+
+it('checks a write after a large group that an earlier batch of its frame holds', async () => {
+  const large = Array.from({ length: 20 }, (_, at) => set(`limits/text-${at}`, 'x'.repeat(55_000)));
+  const writes = [set('limits/max', 100), ...large, set('limits/min', 50)];
+  const { codes } = await outcomeOf(await Fleet.start(), 'large', writes, false);
+  expect(codes).toEqual(writes.map(() => 'ok'));
+});
+
+describe.each(['app', 'prod'])('while a reader is silent, a write to app and one to %s', (second) => {
+  async function start() {
+    const fleet = await Fleet.start();
+    const never = gate();
+    const validate = Limits.refine(async (value) => !('x' in value || 'y' in value) || never.passed.then(() => true));
+    await fleet.add({ layers: ['app', 'prod'], validate });
+    const client = await fleet.finish(fleet.cluster.connect());
+    const held = await fleet.finish(client.lock('writer').acquire());
+    const options = { ifLockHeld: held };
+    const writes = Promise.allSettled([
+      client.config('app').set('limits/x', 1, options),
+      client.config(second).set('limits/y', 1, options),
+    ]);
+    await fleet.pass();
+    const stored = async () => {
+      await fleet.finish(writes);
+      await fleet.pass(5_000);
+      const reads = [fleet.config.get('limits/x'), fleet.operator.config(second).get('limits/y')];
+      return (await fleet.finish(Promise.all(reads))).map((entry) => entry?.value);
+    };
+    return { fleet, client, held, stored };
+  }
+
+  it('are stored before the release of their lock', async () => {
+    const { fleet, held, stored } = await start();
+    await fleet.finish(held.release());
+    expect(await stored()).toEqual([1, 1]);
+  });
+
+  it('are stored before the end of their session', async () => {
+    const { fleet, client, stored } = await start();
+    await fleet.finish(client.close());
+    expect(await stored()).toEqual([1, 1]);
+  });
 });
 
 it.each([1, 3])('gives generated writes the outcome of awaited ones, on %i nodes', async (nodes) => {

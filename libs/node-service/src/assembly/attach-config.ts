@@ -57,6 +57,7 @@ export function attachConfig(
     reader,
     clock,
     mayOf: ({ credential = '' }) => core.access.guard({ credential }, []).may,
+    onChecked: (origin) => origin.type === 'session' && order.checked(origin.leaseId),
   });
   const proposer = new ValidatingProposer({
     proposer: core.proposer,

@@ -1,20 +1,28 @@
 import type { Clock, Timer } from '@latchkey/replica';
 
 /**
- * The longest that a write holds back later ones. It exceeds an ordinary validation, including the start of a child
- * process, and the wait for the readers.
+ * How long a write holds back later ones if no check of its session ends meanwhile. It exceeds an ordinary validation,
+ * including the start of a child process, and one wait for the readers.
  */
 const MAX_HOLD_MS = 2_000;
 
+/** `lastTurn` resolves when the session's last write no longer holds back later ones. */
+type Queue = { lastTurn?: Promise<unknown>; checkCount: number };
+
 /** Keeps a session's writes in order while one of them is being validated. A slow validation lets the later ones pass. */
 export class SessionOrder {
-  /** For each session, a promise that resolves when its last write no longer holds back later ones. */
-  private readonly lastTurns = new Map<string, Promise<unknown>>();
+  private readonly queues = new Map<string, Queue>();
 
   constructor(private readonly clock: Pick<Clock, 'setTimer'>) {}
 
   isHeld(session: string): boolean {
-    return this.lastTurns.size > 0 && this.lastTurns.has(session);
+    return this.queues.size > 0 && this.queues.has(session);
+  }
+
+  /** The check of one of the session's writes has ended. Those of a burst take turns, so the others keep their holds. */
+  checked(session: string): void {
+    const queue = this.queues.get(session);
+    if (queue !== undefined) queue.checkCount += 1;
   }
 
   /**
@@ -27,17 +35,22 @@ export class SessionOrder {
     propose: (ready: Ready) => Promise<Result>,
     caughtUp?: Promise<unknown>,
   ): Promise<Result> {
-    const earlier = this.lastTurns.get(session);
+    const queue = this.queues.getOrInsert(session, { checkCount: 0 });
+    const earlier = queue.lastTurn;
     const { promise: released, resolve: release } = Promise.withResolvers<void>();
     let timer: Timer | undefined;
     const turn = Promise.all([earlier, released]).then(() => {
-      if (this.lastTurns.get(session) === turn) this.lastTurns.delete(session);
+      if (queue.lastTurn === turn) this.queues.delete(session);
     });
-    this.lastTurns.set(session, turn);
+    queue.lastTurn = turn;
+    const startTimer = (): void => {
+      const { checkCount } = queue;
+      timer = this.clock.setTimer(MAX_HOLD_MS, () => (queue.checkCount === checkCount ? release() : startTimer()));
+    };
     try {
       const limitHold = async (): Promise<void> => {
         if (caughtUp !== undefined) await caughtUp;
-        timer = this.clock.setTimer(MAX_HOLD_MS, release);
+        startTimer();
       };
       const [value] = await Promise.all([ready, earlier, limitHold()]);
       // Not awaited: the next write may be proposed before this one is applied.

@@ -24,11 +24,13 @@ const REJECTED = 'REJECTED';
 type Parts = PollParts & {
   readonly concurrent: ConcurrentWrites;
   readonly mayOf: (origin: CommandOrigin) => Guard['may'];
+  readonly onChecked: (origin: CommandOrigin) => void;
 };
 type Refusals = readonly (WireError | null)[];
 /** `isAsked`: a check or roll-out of its own asks every reader. `mayBeHidden`: the caller judges that. */
 type Terms = {
   readonly proposal: object;
+  readonly origin: CommandOrigin;
   readonly may: Guard['may'];
   /** How long the readers have, once it is the write's turn. */
   readonly waitMs: number;
@@ -42,7 +44,7 @@ type Terms = {
   readonly isPromotion?: boolean;
 };
 
-type SharedTerms = Pick<Terms, 'proposal' | 'may' | 'waitMs'>;
+type SharedTerms = Pick<Terms, 'proposal' | 'origin' | 'may' | 'waitMs'>;
 
 /** The error of a write that `force` would let through. */
 export function refusalOf(warnings: readonly ConfigNote[]): WireError {
@@ -78,16 +80,12 @@ export class WriteCheck {
     const [layers, may] = [intendedWrites(reader, all), mayOf(origin)];
     return this.viewsOf(layers).length === 0 && this.ownObjections(layers, may).length === 0
       ? []
-      : this.judgeAll(due, may, proposal);
+      : this.judgeAll(due, { proposal, origin, may });
   }
 
-  private async judgeAll(
-    commands: readonly (Command | null)[],
-    may: Guard['may'],
-    proposal: object,
-  ): Promise<Refusals> {
+  private async judgeAll(commands: readonly (Command | null)[], terms: Omit<SharedTerms, 'waitMs'>): Promise<Refusals> {
     const all = commands.filter((each) => each !== null);
-    const shared = { proposal, may, waitMs: Math.min(...all.map(waitOf)) };
+    const shared = { ...terms, waitMs: Math.min(...all.map(waitOf)) };
     const refusals = (await this.judgeGroups(jointGroups(this.parts.reader, all), shared)).values();
     return commands.map((each) => each && (refusals.next().value ?? null));
   }
@@ -101,20 +99,21 @@ export class WriteCheck {
 
   /** A burst of writes costs the readers one question, if all is well. Otherwise its parts are judged, to find those at fault. */
   private async judgeGroup(group: readonly Command[], shared: SharedTerms): Promise<Refusals> {
-    const { reader } = this.parts;
+    const { reader, onChecked } = this.parts;
     const [[first, second], layers] = [group, intendedWrites(reader, group)];
-    if (first !== undefined && second === undefined) return [await this.judge(layers, { ...shared, ...roleOf(first) })];
-    const hidden = await Promise.all(
-      group.map((each) => this.judgeEffect(intendedWrites(reader, [each]), { ...shared, ...roleOf(each) })),
-    );
-    // The others must be valid without a write that is refused.
-    const isRefused =
-      hidden.some(Boolean) || (await this.judge(layers, { ...shared, isAsked: false, mayBeHidden: true }));
-    return isRefused ? this.judgeGroups(partsOf(group), shared) : hidden;
-  }
-
-  private judge(layers: Layers, terms: Terms): Promise<WireError | null> {
-    return this.queue.run([...layers.keys()].join(), (onPolled) => this.judgeNow(layers, terms, onPolled));
+    const refusal = await this.queue.run([...layers.keys()].join(), async (onPolled) => {
+      if (first !== undefined && second === undefined)
+        return this.judgeNow(layers, { ...shared, ...roleOf(first) }, onPolled);
+      // The others must be valid without a write that is refused as hidden.
+      const hidden = await Promise.all(
+        group.map((each) => this.judgeEffect(intendedWrites(reader, [each]), { ...shared, ...roleOf(each) })),
+      );
+      return hidden.find(Boolean) ?? this.judgeNow(layers, { ...shared, isAsked: false, mayBeHidden: true }, onPolled);
+    });
+    onChecked(shared.origin);
+    return refusal === null || second === undefined
+      ? group.map(() => refusal)
+      : this.judgeGroups(partsOf(group), shared);
   }
 
   private async judgeNow(
