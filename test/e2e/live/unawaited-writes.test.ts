@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { seededRandom } from '../../../libs/raft/src/random-source.js';
 import { Fleet, gate, Limits } from './fleet.js';
+import { slowLinks } from './slow-links.js';
 
 type Write = (base: ConfigClient, prod: ConfigClient, client: Latchkey) => Promise<unknown>;
 
@@ -83,6 +84,32 @@ it('checks a write after a large group that an earlier batch of its frame holds'
   const { codes } = await outcomeOf(await Fleet.start(), 'large', writes, false);
   expect(codes).toEqual(writes.map(() => 'ok'));
 });
+
+it.each([
+  ['deletion', 'app', null, 'limits', { max: 6 }, 'fulfilled'],
+  ['write to a later layer', 'prod', 7, 'limits/max', 6, 'rejected'],
+])(
+  'checks a write after a %s on a node that has not heard of the reader',
+  async (_name, first, max, key, value, status) => {
+    const links = slowLinks();
+    const fleet = await Fleet.start({ nodes: 3 });
+    const { leaderId } = fleet.cluster;
+    const follower = fleet.cluster.nodeIds.find((id) => id !== leaderId) ?? expect.fail();
+    const [writer, client] = [await fleet.connectTo(follower), await fleet.connectTo(`${leaderId}`)];
+    await fleet.finish(writer.kv.put('starts-the-session', ''));
+    links.hold((to) => to === follower);
+    await fleet.add({ client, layers: ['app', 'prod'], validate: Limits.partial() });
+    const writes = Promise.allSettled([
+      writer
+        .config(first)
+        .apply([max === null ? { key: 'limits/max', delete: true } : { key: 'limits/max', value: max }]),
+      writer.config('app').set(key, value),
+    ]);
+    await fleet.pass();
+    links.release();
+    expect(await fleet.finish(writes)).toMatchObject([{ status: 'fulfilled' }, { status }]);
+  },
+);
 
 describe.each(['app', 'prod'])('while a reader is silent, a write to app and one to %s', (second) => {
   async function start() {

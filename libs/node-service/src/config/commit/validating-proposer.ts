@@ -173,10 +173,9 @@ export class ValidatingProposer {
     // A lagging node may lack a secret. `apply` would refuse the plain value too, but only once it is in every store.
     const caughtUp = this.parts.readBarrier();
     // The wait counts towards the hold on the session, because a repeat of an earlier write queues behind this one.
-    const validating = (
-      afterEarlier === undefined ? caughtUp : caughtUp.then(afterEarlier).then(this.parts.readBarrier)
-    )
-      .then(() => this.validate(commands, origin))
+    const validate = (): Validated | Promise<Validated> => this.validate(commands, origin);
+    const validating = caughtUp
+      .then(() => afterEarlier?.()?.then(this.parts.readBarrier).then(validate) ?? validate())
       .then((validated) => this.reviewed(validated, origin, commands));
     const { concurrent } = this.parts;
     const propose = ({ checked }: Validated): Promise<BatchResult> =>

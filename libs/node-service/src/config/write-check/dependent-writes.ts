@@ -16,48 +16,50 @@ import { MAX_SINGLY_CHECKED } from './joint-writes.js';
 const MAX_TRACKED_KEYS = 10_000;
 
 type Readers = Pick<StateReader['readers'], 'byView'>;
-/** Resolves once the writes on which a check depends have their outcomes. @throws WireError if that took too long */
-export type AfterEarlier = () => Promise<void>;
+/**
+ * Call it after a read barrier. Null if the check can begin, or a promise of the outcomes that it depends on.
+ * @throws WireError if they took too long
+ */
+export type AfterEarlier = () => Promise<void> | null;
 /** `isOpaque`: only the stored keys tell what it writes. */
 type Mention = { readonly key: string; readonly isConditional: boolean; readonly isOpaque: boolean };
+/** Writes of one session that can be checked side by side, once the `earlier` ones have their outcomes. */
+type Round = {
+  readonly written: Written;
+  readonly proposals: Set<Promise<void>>;
+  readonly earlier: Promise<unknown> | null;
+};
 
-/** Writes of one session that can be checked side by side, and the outcomes that all of them wait for. */
-class Round {
-  readonly proposals = new Set<Promise<void>>();
+/** What some commands name. */
+class Written {
   private readonly keys = new Set<string>();
   private readonly folders = new Set<string>();
   private readonly prefixes = new Set<string>();
-  private hasForced = false;
-  private hasOpaque = false;
-
-  constructor(readonly earlier: Promise<unknown> | null) {}
+  private isUnknownToChecks = false;
 
   add(command: Command): void {
-    this.hasForced ||= isForced(command);
     for (const { key, isOpaque } of mentionsOf(command)) {
-      this.hasOpaque ||= isOpaque;
+      // A forced write takes no place among the checked ones.
+      this.isUnknownToChecks ||= isOpaque || skippedCheckOf(command) !== undefined;
       this.keys.add(key);
       this.prefixes.add(namespacePrefixOf(key));
       for (const folder of keysAbove(key)) this.folders.add(folder);
     }
   }
 
-  /** Whether the check of a command would overlook one of the round's writes. */
-  mustPrecede(command: Command, readers: Readers): boolean {
-    if (this.keys.size >= MAX_TRACKED_KEYS) return maySetOrDelete(command);
-    const read = mentionsOf(command).filter((each) => isRead(each, readers));
-    if (read.length === 0 || this.keys.size === 0 || isForced(command)) return false;
-    // A forced write takes no place among the checked ones.
-    return this.hasForced || this.hasOpaque || read.some((each) => this.affects(each, readers));
-  }
-
-  private affects({ key, isConditional, isOpaque }: Mention, readers: Readers): boolean {
-    if (isOpaque || this.folders.has(key) || keysAbove(key).some((above) => this.keys.has(above))) return true;
-    // The parts of a refused group are checked after later writes, which is harmless only if their keys differ.
-    if (this.keys.has(key) && (isConditional || this.keys.size > MAX_SINGLY_CHECKED)) return true;
-    const own = namespacePrefixOf(key);
-    const isOtherLayer = (prefix: string): boolean => prefix !== own && this.prefixes.has(prefix);
-    return Iterator.from(readers.byView(own)).some(([first]) => first?.[1].prefixes.some(isOtherLayer));
+  /** Whether the check of a command would overlook one of them. @param layersOf the namespaces that are read with one */
+  affects(command: Command, layersOf: (prefix: string) => Iterable<string> = () => this.prefixes): boolean {
+    const { keys } = this;
+    return mentionsOf(command).some(({ key, isConditional, isOpaque }) => {
+      if (keys.size >= MAX_TRACKED_KEYS) return true;
+      if (keys.size === 0 || skippedCheckOf(command) !== undefined) return false;
+      if (this.isUnknownToChecks || isOpaque) return true;
+      if (this.folders.has(key) || keysAbove(key).some((above) => keys.has(above))) return true;
+      // The parts of a refused group are checked after later writes, which is harmless only if their keys differ.
+      if (keys.has(key) && (isConditional || keys.size > MAX_SINGLY_CHECKED)) return true;
+      const own = namespacePrefixOf(key);
+      return Iterator.from(layersOf(own)).some((prefix) => prefix !== own && this.prefixes.has(prefix));
+    });
   }
 }
 
@@ -73,57 +75,69 @@ export class DependentWrites {
     private readonly clock: Pick<Clock, 'nowMs'>,
   ) {}
 
-  /** Splits a session's batch where a write must wait, and calls `propose` at once for each part, in order. It must not reject. */
+  /**
+   * Splits a session's batch wherever a write may have to wait. Whether it does depends on the readers, which a follower
+   * knows only after a read barrier.
+   * @param propose is called at once for each part, in order, and must not reject
+   */
   inParts<Write extends { readonly command: Command }>(
     session: string,
     writes: readonly Write[],
     propose: (part: readonly Write[], afterEarlier?: AfterEarlier) => Promise<void>,
   ): void {
-    const { readers } = this.reader;
-    const matters = ({ command }: Write): boolean =>
-      maySetOrDelete(command) &&
-      (this.rounds.has(session) || mentionsOf(command).some((each) => isRead(each, readers)));
-    if (!writes.some(matters)) return void propose(writes);
-    let round = this.rounds.get(session) ?? new Round(null);
-    let part: Write[] = [];
-    const endPart = (): void => {
-      if (part.length > 0) this.track(session, round, propose(part, this.waitOf(round)));
-      part = [];
-    };
-    for (const write of writes) {
-      if (round.mustPrecede(write.command, readers)) {
-        endPart();
-        round = new Round(Promise.all(round.proposals));
-      }
-      round.add(write.command);
-      part.push(write);
+    if (!writes.some(({ command }) => maySetOrDelete(command))) return void propose(writes);
+    for (const part of split(writes)) {
+      const commands = part.map(({ command }) => command);
+      const proposal: Promise<void> = propose(part, () => this.admit(session, commands, proposal));
     }
-    endPart();
   }
 
-  private waitOf({ earlier }: Round): AfterEarlier | undefined {
-    if (earlier === null) return undefined;
-    const deadlineMs = this.clock.nowMs() + MAX_QUEUED_MS;
-    return async () => {
-      await earlier;
-      if (this.clock.nowMs() >= deadlineMs) throw tooManyChecks();
-    };
-  }
-
-  private track(session: string, round: Round, proposal: Promise<void>): void {
+  private admit(session: string, commands: readonly Command[], proposal: Promise<void>): Promise<void> | null {
+    const { layersOf } = this;
+    const isRead = ({ key }: Mention): boolean => layersOf(namespacePrefixOf(key)).next().done !== true;
+    if (!commands.some((command) => mentionsOf(command).some(isRead))) return null;
+    const last = this.rounds.get(session);
+    const round =
+      last === undefined || commands.some((command) => last.written.affects(command, layersOf))
+        ? {
+            written: new Written(),
+            proposals: new Set<Promise<void>>(),
+            earlier: last ? Promise.all(last.proposals) : null,
+          }
+        : last;
+    for (const command of commands) round.written.add(command);
     this.rounds.set(session, round);
     round.proposals.add(proposal);
     void proposal.then(() => {
       round.proposals.delete(proposal);
       if (round.proposals.size === 0 && this.rounds.get(session) === round) this.rounds.delete(session);
     });
+    return round.earlier && this.inTime(round.earlier);
   }
+
+  private async inTime(earlier: Promise<unknown>): Promise<void> {
+    const deadlineMs = this.clock.nowMs() + MAX_QUEUED_MS;
+    await earlier;
+    if (this.clock.nowMs() >= deadlineMs) throw tooManyChecks();
+  }
+
+  private readonly layersOf = (prefix: string): IteratorObject<string> =>
+    Iterator.from(this.reader.readers.byView(prefix)).flatMap(([first]) => first?.[1].prefixes ?? []);
 }
 
-const isForced = (command: Command): boolean => skippedCheckOf(command) !== undefined;
-
-const isRead = ({ key }: Mention, readers: Readers): boolean =>
-  Iterator.from(readers.byView(namespacePrefixOf(key))).next().done !== true;
+function split<Write extends { readonly command: Command }>(writes: readonly Write[]): readonly (readonly Write[])[] {
+  const parts: Write[][] = [];
+  let written: Written | undefined;
+  for (const write of writes) {
+    if (written === undefined || written.affects(write.command)) {
+      written = new Written();
+      parts.push([]);
+    }
+    written.add(write.command);
+    parts.at(-1)?.push(write);
+  }
+  return parts;
+}
 
 /** The settings that a command names. A range is named by its start, and a roll-out by its namespace. */
 function mentionsOf(command: Command | Operation): readonly Mention[] {
