@@ -98,7 +98,7 @@ it.each([
     const [writer, client] = [await fleet.connectTo(follower), await fleet.connectTo(`${leaderId}`)];
     await fleet.finish(writer.kv.put('starts-the-session', ''));
     links.hold((to) => to === follower);
-    await fleet.add({ client, layers: ['app', 'prod'], validate: Limits.partial() });
+    await fleet.add({ client, layers: ['app', 'prod'], validate: z.looseObject({ max: z.int().default(1) }) });
     const writes = Promise.allSettled([
       writer
         .config(first)

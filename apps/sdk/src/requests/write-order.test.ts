@@ -216,6 +216,16 @@ describe('a write that plans first', () => {
     expect(set.state).toBe('rejected');
   });
 
+  it('gives no more time to a plain write if none plans first', async () => {
+    const world = calling(SET);
+    const set = world.call(SET);
+    await sent(world, REQUEST_TIMEOUT_MS - 1);
+    await world.respond(2, 'OVERLOADED');
+    await world.respond(1);
+    await sent(world, 2);
+    expect(set.state).toBe('rejected');
+  });
+
   it('gives no more time to a put that is being refused', async () => {
     const world = new PipelineWorld();
     const [put] = [PUT, IMPORT].map((each) => world.call(Object(each)));

@@ -29,6 +29,9 @@ accepted:
     - equivalent: A planned write is not among the ordered ones, so their ranks differ.
       mutants:
         - other.rank < pending.rank → other.rank <= pending.rank (2)
+    - equivalent: Callers treat undefined as false.
+      mutants:
+        - '{ // It is malformed, which is for the node to say. return false; } → {}'
     - speed: A retry searches the earlier writes again, and finds none.
       mutants:
         - this.#cleared.add(pending); → ;
@@ -59,7 +62,7 @@ accepted:
         - next < outbox.length → next <= outbox.length (2)
     - equivalent: A closed pipeline has nothing to send.
       mutants:
-        - false → true (7)
+        - false → true (8)
     - equivalent: Only narrows the type. A write is sent only with a session, and an index past the end is skipped.
       mutants:
         - refused !== null → true

@@ -38,3 +38,39 @@ it.each(['slow', 'failed'])('lets later writes pass a %s validation', async (kin
   await nextTurn();
   expect(proposed).toEqual(['other', 'second', 'third']);
 });
+
+it.each([
+  ['a', ['other']],
+  ['unknown', ['other', 'second', 'third']],
+])('renews a hold once if a check of session %s has ended', async (session, expected) => {
+  const { order, timers, proposed } = scene();
+  const expire = async () => {
+    for (const callback of [...timers]) if (timers.delete(callback)) callback();
+    await nextTurn();
+  };
+  await nextTurn();
+  order.checked(session);
+  await expire();
+  expect(proposed).toEqual(expected);
+  await expire();
+  expect(proposed).toEqual(['other', 'second', 'third']);
+});
+
+it('holds a session until its last write has had its turn, and no other', async () => {
+  const { order, finish } = scene();
+  void order.inTurn('a', new Promise(() => undefined), Promise.resolve);
+  finish('first');
+  await nextTurn();
+  expect([order.isHeld('a'), order.isHeld('b')]).toEqual([true, false]);
+});
+
+it('limits a hold only once the node has caught up, and passes on its failure to do so', async () => {
+  const { order, timers } = scene();
+  await nextTurn();
+  const [count, caughtUp] = [timers.size, Promise.withResolvers()];
+  const result = order.inTurn('c', caughtUp.promise, Promise.resolve, caughtUp.promise);
+  await nextTurn();
+  expect(timers.size).toBe(count);
+  caughtUp.reject(new Error('no leader'));
+  await expect(result).rejects.toThrow('no leader');
+});

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { needsOfCommand, type Command, type CommandOrigin, type Outcome } from '@latchkey/state-machine';
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../../test/support/virtual-clock.js';
@@ -45,7 +46,7 @@ function world({ refused = [], withheld = [] }: { refused?: Command[]; withheld?
     (await proposer.propose(commands, origin)).outcomes.map((outcome) =>
       outcome.type === 'refused' ? (outcome as ExplainedRefusal).error?.code : 'ok',
     );
-  return { log, propose, check, refusals, ended, auditForce, codesOf };
+  return { log, proposer, propose, check, refusals, ended, auditForce, codesOf };
 }
 
 describe('a write that the check refuses', () => {
@@ -155,4 +156,14 @@ it('passes on a proposal without commands unchecked', async () => {
   propose.mockRejectedValue(NO_LEADER);
   await expect(codesOf([])).rejects.toBe(NO_LEADER);
   expect(refusals).not.toHaveBeenCalled();
+});
+
+it.each([true, false])('checks a write only after the earlier ones that it depends on: %s', async (isDependent) => {
+  const { proposer, refusals } = world();
+  const earlier = Promise.withResolvers<void>();
+  const result = proposer.propose([set('a')], SESSION, undefined, () => (isDependent ? earlier.promise : null));
+  await nextTurn();
+  expect(refusals).toHaveBeenCalledTimes(isDependent ? 0 : 1);
+  earlier.resolve();
+  expect(await result).toMatchObject({ outcomes: [{ type: 'configChanged' }] });
 });
