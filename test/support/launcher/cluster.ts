@@ -14,6 +14,7 @@ export type NodeStatus = {
   readonly firstLogIndex: number;
   readonly lastLogIndex: number;
   readonly checkpointIndex: number;
+  readonly clusterVersion: number;
   readonly revision: number;
   readonly stateHash: string;
   readonly storeTrouble: string | null;
