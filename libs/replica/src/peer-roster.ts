@@ -45,6 +45,7 @@ export class PeerRoster {
   private askAtMs = Infinity;
   private published = '';
   private knowsMembers = false;
+  private hasKnownOthers = false;
 
   constructor(private readonly options: PeerRosterOptions) {}
 
@@ -55,6 +56,11 @@ export class PeerRoster {
   /** The latest membership in the log, available even before the node is admitted. Null before the first update. */
   get membership(): Membership | null {
     return this.latestMembership;
+  }
+
+  /** Whether no membership of this process has had another node. */
+  get wasAlwaysAlone(): boolean {
+    return !this.hasKnownOthers;
   }
 
   /** Called once the transport has started. */
@@ -140,6 +146,7 @@ export class PeerRoster {
     for (const { id } of members) this.others.delete(id);
     this.knowsMembers = true;
     this.members.delete(this.options.nodeId);
+    this.hasKnownOthers ||= this.members.size > 0;
     for (const [id, peer] of before) {
       if (!this.members.has(id)) this.others.set(id, { peer, untilMs: nowMs + this.options.keepOthersMs });
     }

@@ -92,4 +92,19 @@ describe('a node that created its cluster alone, and whose settings name no othe
     await ready('n1');
     expect((await latchkey('n1', 'kv', 'get', 'held')).stdout).toContain('by a client');
   });
+
+  it('exits too if the members know it only as a learner, whose store may change', { tags: ['posix'] }, async () => {
+    await allVote();
+    await cluster.kill('n1');
+    await waitFor('the removal', async () => (await latchkey('n2', 'member', 'remove', 'n1')).code === 0 || null);
+    expect(await latchkey('n2', 'member', 'add', 'n1', cluster.peerUrl('n1'))).toMatchObject({ code: 0 });
+    await cluster.settled();
+    for (const id of JOINERS) cluster.pauseNode(id);
+    cluster.forgetOutput();
+    startWiped();
+    await ready('n1');
+    for (const id of JOINERS) cluster.resumeNode(id);
+    expect(await cluster.ended('n1')).toBe(4);
+    expect(cluster.output('n1')).toContain('second cluster');
+  });
 });

@@ -131,6 +131,16 @@ export const FIXES_2_0_NODES = [
     undoes: { release: '2.0.0', fix: 'created a second cluster after losing its store' },
   },
   {
+    id: 'learner-keeps-its-second-cluster',
+    breaks: 'a wiped founder serves a second cluster beside members that know it as a learner',
+    file: 'libs/replica/src/driver/callers.ts',
+    find: "standing.kind === 'founding'",
+    replace: 'false',
+    built: 'server',
+    tests: ['test/e2e/cluster/wiped-founder.test.ts'],
+    undoes: { release: '2.0.0', fix: 'created a second cluster after losing its store' },
+  },
+  {
     id: 'snapshot-repeats-tokens',
     breaks: 'a token is issued twice',
     file: 'libs/storage-lmdb/src/identity/directory-origin.ts',

@@ -4,7 +4,7 @@
 import type { NodeId } from '@latchkey/raft';
 import { SecondClusterError } from '../identity/second-cluster.js';
 import type { PeerMessage } from '../ports/peer-transport.js';
-import { votersOf } from '../quorum-of.js';
+import { isMemberOf, votersOf } from '../quorum-of.js';
 import type { DriverHandle } from './driver-handle.js';
 
 export function admitCaller<Outcome>(driver: DriverHandle<Outcome>, caller: NodeId): void {
@@ -25,9 +25,18 @@ export function screensOut<Outcome>(driver: DriverHandle<Outcome>, from: NodeId,
   if (!standing || standing.initialMembership.voters.length === 0) return false;
   if (message.type !== 'identity') return true;
   const answer = message.message;
-  if (answer.type !== 'storeVerdict' || answer.verdict !== 'replaced') return false;
+  if (answer.type !== 'storeVerdict') return false;
   const voters = votersOf(answer.membership);
-  if (voters.length > 1) driver.fail(secondCluster(from, voters));
+  // Members accept any store of a learner. But a node that has seen all of its own history knows that it never joined them.
+  const isOfOtherHistory =
+    standing.kind === 'founding' &&
+    driver.parts.roster.wasAlwaysAlone &&
+    answer.membershipIndex > 0 &&
+    standing.initialMembership.voters.every(
+      (own) => isMemberOf(answer.membership, own) && voters.some((id) => id !== own),
+    );
+  if (answer.verdict !== 'replaced' && !isOfOtherHistory) return false;
+  if (isOfOtherHistory || voters.length > 1) driver.fail(secondCluster(from, voters));
   return true;
 }
 
