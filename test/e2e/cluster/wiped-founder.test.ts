@@ -107,4 +107,19 @@ describe('a node that created its cluster alone, and whose settings name no othe
     expect(await cluster.ended('n1')).toBe(4);
     expect(cluster.output('n1')).toContain('second cluster');
   });
+
+  it('exits as such a learner also if it has restarted since', { tags: ['posix'] }, async () => {
+    for (const id of JOINERS) cluster.pauseNode(id);
+    const second = scratchDirectory();
+    startOn(second);
+    await ready('n1');
+    expect(await latchkey('n1', 'kv', 'put', 'held', 'twice')).toMatchObject({ code: 0 });
+    await cluster.kill('n1');
+    cluster.forgetOutput();
+    startOn(second);
+    await ready('n1');
+    for (const id of JOINERS) cluster.resumeNode(id);
+    expect(await cluster.ended('n1')).toBe(4);
+    expect(cluster.output('n1')).toContain('second cluster');
+  });
 });

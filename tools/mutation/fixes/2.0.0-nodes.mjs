@@ -134,7 +134,7 @@ export const FIXES_2_0_NODES = [
     id: 'learner-keeps-its-second-cluster',
     breaks: 'a wiped founder serves a second cluster beside members that know it as a learner',
     file: 'libs/replica/src/driver/callers.ts',
-    find: "standing.kind === 'founding'",
+    find: 'driver.parts.roster.wasAlwaysAlone',
     replace: 'false',
     built: 'server',
     tests: ['test/e2e/cluster/wiped-founder.test.ts'],

@@ -15,7 +15,7 @@ export function admitCaller<Outcome>(driver: DriverHandle<Outcome>, caller: Node
 
 /**
  * Whether the message must be dropped. Once this node has a cluster, a caller may belong to another one, whose log must
- * not mix with this one. If the caller knows this node by another store, the node stops for good. It erases nothing, because
+ * not mix with this one. If that cluster counts this node as a member, the node stops for good. It erases nothing, because
  * clients may have written to both clusters.
  */
 export function screensOut<Outcome>(driver: DriverHandle<Outcome>, from: NodeId, message: PeerMessage): boolean {
@@ -27,13 +27,16 @@ export function screensOut<Outcome>(driver: DriverHandle<Outcome>, from: NodeId,
   const answer = message.message;
   if (answer.type !== 'storeVerdict') return false;
   const voters = votersOf(answer.membership);
-  // Members accept any store of a learner. But a node that has seen all of its own history knows that it never joined them.
+  // Members accept any store of a learner, so the node must tell from its own history that it never joined them. After a
+  // restart that history may be trimmed, and a former member may still know this very store as a voter.
   const isOfOtherHistory =
-    standing.kind === 'founding' &&
     driver.parts.roster.wasAlwaysAlone &&
     answer.membershipIndex > 0 &&
-    standing.initialMembership.voters.every(
-      (own) => isMemberOf(answer.membership, own) && voters.some((id) => id !== own),
+    standing.possibleVoters.every(
+      (own) =>
+        isMemberOf(answer.membership, own) &&
+        voters.some((id) => id !== own) &&
+        (standing.kind === 'founding' || (standing.possibleVoters.length === 1 && !voters.includes(own))),
     );
   if (answer.verdict !== 'replaced' && !isOfOtherHistory) return false;
   if (isOfOtherHistory || voters.length > 1) driver.fail(secondCluster(from, voters));
@@ -41,4 +44,6 @@ export function screensOut<Outcome>(driver: DriverHandle<Outcome>, from: NodeId,
 }
 
 const secondCluster = (caller: NodeId, voters: readonly NodeId[]): SecondClusterError =>
-  new SecondClusterError(`${caller} knows this node by another store, in a cluster of ${voters.join(', ')}`);
+  new SecondClusterError(
+    `${caller} knows this node as a member of another cluster, whose voters are ${voters.join(', ')}`,
+  );

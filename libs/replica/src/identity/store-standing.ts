@@ -57,7 +57,7 @@ export function standingOf(identity: StoreIdentity, durable: DurableState, conte
   const isOnly = isOnlyVoter(membership, nodeId);
   // Other marked stores rejoin, which would erase what clients have written to this one.
   if (isOnly && identity.lost === 'diverged')
-    throw new SecondClusterError('a member of a larger cluster has reported that it knows this node by another store');
+    throw new SecondClusterError('a member of a larger cluster has reported that this node belongs to it');
   const others = context.configuredPeers.filter((id) => id !== nodeId);
   const needsCallers = others.length === 0 && context.reportsCallers === true;
   const kind = kindOf(identity, membership, nodeId);
