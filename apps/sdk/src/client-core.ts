@@ -35,11 +35,9 @@ import { LeaseGranter } from './session/lease-granter.js';
 import { SessionKeeper } from './session/session-keeper.js';
 import { listenForAbort, stopListening } from './waiting/shared-signal.js';
 import { WatchHub } from './watch/watch-hub.js';
+import { endSession } from './shutdown/end-session.js';
 import { TimedHolds } from './locks/timed/timed-holds.js';
 import { StartedWork } from './work/started-work.js';
-
-/** How long `close()` tries to end the session on the cluster. */
-export const CLOSE_TIMEOUT_MS = 2_000;
 
 /** The parts of one client, wired together. Uses no clock or socket of Node: the simulator runs it under virtual time. */
 export class ClientCore {
@@ -230,24 +228,19 @@ export class ClientCore {
     this.watches.close();
   }
 
-  /** Ends the session, whatever runs under it. */
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
+  /** Ends the session, whatever runs under it. See `endSession`. */
+  close(writesUntilMs: number = -Infinity): Promise<void> {
+    this.#closed ??= this.#close(writesUntilMs);
     return this.#closed;
   }
 
-  async #close(): Promise<void> {
+  async #close(writesUntilMs: number): Promise<void> {
     this.#closing.abort(new ClientClosedError());
     this.sessions.close();
     this.#registrar?.close();
     this.queues.close();
     this.#stopFollowing();
-    const deadlineMs = this.platform.clock.nowMs() + CLOSE_TIMEOUT_MS;
-    // The end of the session would overtake a write that must be sent again.
-    if (this.granter.live.length > 0) await this.sleeps.outlasts(this.requests.order.answered(), CLOSE_TIMEOUT_MS / 2);
-    // A lease that is not revoked in time expires. Loop, because a grant in flight may add one meanwhile.
-    while (this.granter.live.length > 0)
-      await Promise.allSettled(this.granter.live.map((lease) => this.granter.revoke(lease, deadlineMs)));
+    if (this.granter.live.length > 0) await endSession(this, writesUntilMs);
     this.#shutDown();
   }
 

@@ -19,6 +19,10 @@ export class PlannedWrites {
     return this.#writes.size === 0;
   }
 
+  get size(): number {
+    return this.#writes.size;
+  }
+
   all(): Iterable<PendingRequest> {
     return this.#writes;
   }

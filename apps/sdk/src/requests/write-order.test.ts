@@ -256,6 +256,15 @@ describe('a write that plans first', () => {
     expect(await sent(world)).toEqual(['3']);
   });
 
+  it('counts among the unanswered writes', async () => {
+    const world = calling(...Object([PUT, GET, PUT, IMPORT]));
+    const { order } = world.pipeline;
+    await sent(world);
+    expect([order.count(), order.hasTurns]).toEqual([3, true]);
+    await world.respond(4);
+    expect([order.count(), order.hasTurns]).toEqual([2, false]);
+  });
+
   it('gives up its turn when it fails, and counts as unanswered until then', async () => {
     const world = calling(...Object([IMPORT, IMPORT, SET, IMPORT]));
     const answered = track(world.pipeline.order.answered());

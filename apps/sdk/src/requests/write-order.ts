@@ -34,6 +34,18 @@ export class WriteOrder {
     return this.#last === null && this.#planned.isEmpty;
   }
 
+  /** The number of unanswered writes. It takes a search. */
+  count(): number {
+    let count = this.#planned.size;
+    for (let each = this.#last; each !== null; each = each.earlier) count += 1;
+    return count;
+  }
+
+  /** Whether writes of settings wait for each other's responses. */
+  get hasTurns(): boolean {
+    return !this.#planned.isEmpty;
+  }
+
   /** Resolves once no write is unanswered. For one use, when the client closes. */
   async answered(): Promise<void> {
     if (!this.#isIdle) await (this.#answered = Promise.withResolvers()).promise;

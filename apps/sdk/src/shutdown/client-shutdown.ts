@@ -41,6 +41,8 @@ export class ClientShutdown {
   #result: Promise<ShutdownResult> | undefined;
   #ended: Promise<void> | undefined;
   #admitMs = Infinity;
+  /** When the earliest timeout is over. */
+  #deadlineMs = Infinity;
   #unfinished: readonly string[] = [];
   /** A shutdown takes a hold from `acquire()` or `campaign()` for running work. `close()` is a way to release it. */
   #keepsHolds = true;
@@ -57,6 +59,7 @@ export class ClientShutdown {
       throw new InvalidArgumentError('timeoutMs must be a number of milliseconds, 0 or more', {
         details: { field: 'timeoutMs' },
       });
+    if (this.#result === undefined) this.#limitTo(timeoutMs);
     let begin = (): void => undefined;
     // Stored before anything aborts, so that a listener which calls `shutdown()` joins this call.
     this.#result ??= new Promise((resolve) => (begin = () => resolve(this.#drainAndClose(timeoutMs))));
@@ -66,6 +69,7 @@ export class ClientShutdown {
 
   async atOnce(timeoutMs: number = DEFAULT_SHUTDOWN_TIMEOUT_MS): Promise<void> {
     this.#keepsHolds = false;
+    this.#limitTo(timeoutMs);
     await this.unlessCaller(this.#end(timeoutMs));
   }
 
@@ -78,6 +82,10 @@ export class ClientShutdown {
     while (this.#lockedWork().some((each) => !this.#callers.has(each)))
       if (!(await sleeps.outlasts(end, POLL_MS))) return end;
     return undefined;
+  }
+
+  #limitTo(timeoutMs: number): void {
+    this.#deadlineMs = Math.min(this.#deadlineMs, this.core.queues.nowMs() + timeoutMs);
   }
 
   async #drainAndClose(timeoutMs: number): Promise<ShutdownResult> {
@@ -108,7 +116,7 @@ export class ClientShutdown {
   async #stopAndClose(): Promise<void> {
     const { core } = this;
     core.queues.waits.limit(null);
-    if (!this.#isInUse()) return core.close();
+    if (!this.#isInUse()) return core.close(this.#deadlineMs);
     core.stop();
     const { signal } = this.#patience;
     // The functions start no others, because no lock is granted any more.
@@ -122,7 +130,7 @@ export class ClientShutdown {
     const { session } = core;
     const isNeeded = (): boolean => session?.isLive === true && this.#isInUse();
     if (isNeeded()) return void this.#closeLater(isNeeded);
-    await core.close();
+    await core.close(this.#deadlineMs);
   }
 
   /** The client must not keep the process alive for a function that nothing else will ever wake. */
@@ -130,7 +138,7 @@ export class ClientShutdown {
     const { core } = this;
     const done = core.platform.unref?.(() => core.requests.awaitsAnswers);
     while (isNeeded() && (await core.sleeps.sleep(POLL_MS)));
-    await core.close();
+    await core.close(this.#deadlineMs);
     done?.();
   }
 
