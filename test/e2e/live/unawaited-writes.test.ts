@@ -1,4 +1,5 @@
 // A client's unawaited writes of settings are checked as if it had awaited each.
+import { nodeId } from '@latchkey/raft';
 import type { ConfigClient, Latchkey } from '@latchkey/sdk';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -146,6 +147,60 @@ describe.each(['app', 'prod'])('while a reader is silent, a write to app and one
     expect(await stored()).toEqual([1, 1]);
   });
 });
+
+describe('writes that take turns while a reader is silent', () => {
+  async function start() {
+    const fleet = await Fleet.start();
+    await fleet.add({ validate: Limits.refine(async (value) => !('x' in value) || gate().passed) });
+    const client = await fleet.finish(fleet.cluster.connect({ sessionTtlMs: 5_000 }));
+    const writes = Array.from({ length: 8 }, (_, at) => client.config('app').set('limits/x', at, { replace: true }));
+    const codes = Promise.all(writes.map((write) => write.then(() => 'ok').catch(({ code }) => code)));
+    return { fleet, client, codes };
+  }
+
+  it.each(['close', 'shutdown'] as const)('are all stored before %s() ends', async (method) => {
+    const { fleet, client, codes } = await start();
+    await fleet.finish<unknown>(client[method]());
+    expect(new Set(await codes)).toEqual(new Set(['ok']));
+    expect(await fleet.finish(fleet.config.get('limits/x'))).toMatchObject({ value: 7 });
+  });
+
+  it('do not hold up a shutdown for long after its timeout', async () => {
+    const { fleet, client, codes } = await start();
+    await fleet.finish(client.shutdown({ timeoutMs: 4_000 }));
+    expect(await codes).toMatchObject({ 1: 'ok', 5: 'CLIENT_CLOSED' });
+  });
+});
+
+it.each(['app', 'prod'])(
+  'stores a write to app and one to %s before a release, in a change of leader',
+  async (second) => {
+    const links = slowLinks();
+    const fleet = await Fleet.start({ nodes: 3 });
+    const [checked, { leaderId, nodeIds }] = [gate(), fleet.cluster];
+    const [one = '', other = ''] = nodeIds.filter((id) => id !== leaderId);
+    const validate = Limits.refine(async (value) => !('y' in value) || checked.passed.then(() => true));
+    await fleet.add({ client: await fleet.connectTo(`${leaderId}`), layers: ['app', 'prod'], validate });
+    const client = await fleet.connectTo(one);
+    const held = await fleet.finish(client.lock('writer').acquire());
+    let hasBegun = false;
+    links.hold((_to, from, { type }) => from === one && (hasBegun ||= type === 'forwardProposals'));
+    const first = client.config('app').set('limits/x', 1, { ifLockHeld: held });
+    await fleet.pass();
+    const calls = Promise.allSettled([
+      first,
+      client.config(second).set('limits/y', 1, { ifLockHeld: held }),
+      held.release(),
+    ]);
+    await fleet.pass();
+    const { replica } = Reflect.get(fleet.cluster, 'requireLeader').call(fleet.cluster, 'transfer');
+    await fleet.finish(replica.transferLeadership(nodeId(other)));
+    links.release();
+    await fleet.pass();
+    checked.open();
+    expect(await fleet.finish(calls)).toMatchObject(Array.from({ length: 3 }, () => ({ status: 'fulfilled' })));
+  },
+);
 
 it.each([1, 3])('gives generated writes the outcome of awaited ones, on %i nodes', async (nodes) => {
   const fleet = await Fleet.start({ nodes });

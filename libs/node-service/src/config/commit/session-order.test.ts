@@ -56,6 +56,25 @@ it.each([
   expect(proposed).toEqual(['other', 'second', 'third']);
 });
 
+it('proposes repeats in their order, before the writes that still wait', async () => {
+  const { order, proposed, finish } = scene();
+  const repeat = (ready: string | Promise<string>) =>
+    order.inTurn('a', ready, (name: string) => new Promise(() => proposed.push(name)), { isRepeat: true });
+  const slow = Promise.withResolvers<string>();
+  await nextTurn();
+  void repeat('at once');
+  void repeat(slow.promise);
+  void repeat('last repeat');
+  await nextTurn();
+  expect(proposed).toEqual(['other', 'at once']);
+  finish('first');
+  await nextTurn();
+  slow.resolve('slow');
+  await nextTurn();
+  expect(proposed).toEqual(['other', 'at once', 'slow', 'last repeat', 'first', 'second', 'third']);
+  expect(order.isHeld('a')).toBe(false);
+});
+
 it('holds a session until its last write has had its turn, and no other', async () => {
   const { order, finish } = scene();
   void order.inTurn('a', new Promise(() => undefined), Promise.resolve);
@@ -68,7 +87,7 @@ it('limits a hold only once the node has caught up, and passes on its failure to
   const { order, timers } = scene();
   await nextTurn();
   const [count, caughtUp] = [timers.size, Promise.withResolvers()];
-  const result = order.inTurn('c', caughtUp.promise, Promise.resolve, caughtUp.promise);
+  const result = order.inTurn('c', caughtUp.promise, Promise.resolve, { caughtUp: caughtUp.promise });
   await nextTurn();
   expect(timers.size).toBe(count);
   caughtUp.reject(new Error('no leader'));

@@ -6,8 +6,15 @@ import type { Clock, Timer } from '@latchkey/replica';
  */
 const MAX_HOLD_MS = 2_000;
 
-/** `lastTurn` resolves when the session's last write no longer holds back later ones. */
-type Queue = { lastTurn?: Promise<unknown>; checkCount: number };
+/** `lastTurn` resolves when the session's last write no longer holds back later ones, and `lastRepeat` when its last repeat does not. */
+type Queue = { lastTurn?: Promise<unknown>; lastRepeat?: Promise<unknown>; checkCount: number };
+
+type TurnOptions = {
+  /** The validation, and so the limit on the hold, begins only then. */
+  readonly caughtUp?: Promise<unknown>;
+  /** The write has had a turn before. It goes before those that still wait for their first, which may depend on it. */
+  readonly isRepeat?: boolean;
+};
 
 /** Keeps a session's writes in order while one of them is being validated. A slow validation lets the later ones pass. */
 export class SessionOrder {
@@ -25,24 +32,22 @@ export class SessionOrder {
     if (queue !== undefined) queue.checkCount += 1;
   }
 
-  /**
-   * Calls `propose` once `ready` has resolved and the session's earlier writes no longer hold it back.
-   * @param caughtUp the validation, and so the limit on the hold, begins only then
-   */
+  /** Calls `propose` once `ready` has resolved and the session's earlier writes no longer hold it back. */
   async inTurn<Ready, Result>(
     session: string,
     ready: Ready | Promise<Ready>,
     propose: (ready: Ready) => Promise<Result>,
-    caughtUp?: Promise<unknown>,
+    { caughtUp, isRepeat }: TurnOptions = {},
   ): Promise<Result> {
     const queue = this.queues.getOrInsert(session, { checkCount: 0 });
-    const earlier = queue.lastTurn;
+    const earlier = isRepeat === true ? queue.lastRepeat : queue.lastTurn;
     const { promise: released, resolve: release } = Promise.withResolvers<void>();
     let timer: Timer | undefined;
-    const turn = Promise.all([earlier, released]).then(() => {
+    const turn = Promise.all([queue.lastTurn, released]).then(() => {
       if (queue.lastTurn === turn) this.queues.delete(session);
     });
     queue.lastTurn = turn;
+    if (isRepeat === true) queue.lastRepeat = Promise.all([earlier, released]).then(() => undefined);
     const startTimer = (): void => {
       const { checkCount } = queue;
       timer = this.clock.setTimer(MAX_HOLD_MS, () => (queue.checkCount === checkCount ? release() : startTimer()));
@@ -53,6 +58,7 @@ export class SessionOrder {
         startTimer();
       };
       const [value] = await Promise.all([ready, earlier, limitHold()]);
+      if (isRepeat !== true) await queue.lastRepeat;
       // Not awaited: the next write may be proposed before this one is applied.
       return propose(value);
     } finally {

@@ -172,7 +172,6 @@ export class ValidatingProposer {
   ): Promise<BatchResult> {
     // A lagging node may lack a secret. `apply` would refuse the plain value too, but only once it is in every store.
     const caughtUp = this.parts.readBarrier();
-    // The wait counts towards the hold on the session, because a repeat of an earlier write queues behind this one.
     const validate = (): Validated | Promise<Validated> => this.validate(commands, origin);
     const validating = caughtUp
       .then(() => afterEarlier?.()?.then(this.parts.readBarrier).then(validate) ?? validate())
@@ -183,7 +182,7 @@ export class ValidatingProposer {
     let result: BatchResult;
     try {
       result = await (origin.type === 'session'
-        ? this.order.inTurn(origin.leaseId, validating, propose, caughtUp)
+        ? this.order.inTurn(origin.leaseId, validating, propose, { caughtUp, isRepeat: attemptsLeft < MAX_ATTEMPTS })
         : validating.then(propose));
     } catch (failure) {
       const isOutdated = concurrent.ended(commands, failure);
