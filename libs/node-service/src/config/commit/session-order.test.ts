@@ -75,6 +75,35 @@ it('proposes repeats in their order, before the writes that still wait', async (
   expect(order.isHeld('a')).toBe(false);
 });
 
+it('fails a write only in its turn, so that its repeat passes no earlier one', async () => {
+  const { order, proposed, finish } = scene();
+  void order
+    .inTurn('a', Promise.reject(new Error('outdated')), Promise.resolve)
+    .catch(() => order.inTurn('a', 'repeat', async (name: string) => proposed.push(name), { isRepeat: true }));
+  await nextTurn();
+  finish('first');
+  await nextTurn();
+  expect(proposed).toEqual(['other', 'first', 'second', 'third', 'repeat']);
+});
+
+it('lets a write wait for a repeat that begins while it waits for another', async () => {
+  const { order, proposed, finish } = scene();
+  const repeat = () => {
+    const { promise, resolve } = Promise.withResolvers<string>();
+    void order.inTurn('a', promise, async (name: string) => proposed.push(name), { isRepeat: true });
+    return resolve;
+  };
+  const one = repeat();
+  finish('first');
+  await nextTurn();
+  const two = repeat();
+  one('one');
+  await nextTurn();
+  two('two');
+  await nextTurn();
+  expect(proposed).toEqual(['other', 'one', 'two', 'first', 'second', 'third']);
+});
+
 it('holds a session until its last write has had its turn, and no other', async () => {
   const { order, finish } = scene();
   void order.inTurn('a', new Promise(() => undefined), Promise.resolve);

@@ -58,9 +58,13 @@ export class SessionOrder {
         startTimer();
       };
       const [value] = await Promise.all([ready, earlier, limitHold()]);
-      if (isRepeat !== true) await queue.lastRepeat;
+      if (isRepeat !== true) for (let last; last !== queue.lastRepeat;) await (last = queue.lastRepeat);
       // Not awaited: the next write may be proposed before this one is applied.
       return propose(value);
+    } catch (failure) {
+      // Its repeat must not pass them.
+      await earlier;
+      throw failure;
     } finally {
       timer?.cancel();
       release();
