@@ -35,7 +35,7 @@ import { LeaseGranter } from './session/lease-granter.js';
 import { SessionKeeper } from './session/session-keeper.js';
 import { listenForAbort, stopListening } from './waiting/shared-signal.js';
 import { WatchHub } from './watch/watch-hub.js';
-import { endSession } from './shutdown/end-session.js';
+import { awaitLastWrites } from './requests/last-writes.js';
 import { TimedHolds } from './locks/timed/timed-holds.js';
 import { StartedWork } from './work/started-work.js';
 
@@ -228,19 +228,26 @@ export class ClientCore {
     this.watches.close();
   }
 
-  /** Ends the session, whatever runs under it. See `endSession`. */
-  close(writesUntilMs: number = -Infinity): Promise<void> {
+  /** Ends the session, whatever runs under it. See `awaitLastWrites`. */
+  close(writesUntilMs: () => number = () => -Infinity): Promise<void> {
     this.#closed ??= this.#close(writesUntilMs);
     return this.#closed;
   }
 
-  async #close(writesUntilMs: number): Promise<void> {
+  async #close(writesUntilMs: () => number): Promise<void> {
     this.#closing.abort(new ClientClosedError());
     this.sessions.close();
     this.#registrar?.close();
     this.queues.close();
+    this.timedHolds.close();
+    // The client's own readers still check its last writes, which the end of the session would overtake.
+    if (!this.requests.order.hasSettings()) this.#stopFollowing();
+    const parts = { order: this.requests.order, sleeps: this.sleeps, clock: this.platform.clock };
+    const deadlineMs = this.granter.live.length > 0 ? await awaitLastWrites(parts, writesUntilMs) : 0;
     this.#stopFollowing();
-    if (this.granter.live.length > 0) await endSession(this, writesUntilMs);
+    // A lease that is not revoked in time expires. Loop, because a grant in flight may add one meanwhile.
+    while (this.granter.live.length > 0)
+      await Promise.allSettled(this.granter.live.map((lease) => this.granter.revoke(lease, deadlineMs)));
     this.#shutDown();
   }
 

@@ -278,7 +278,7 @@ export class Latchkey implements AsyncDisposable {
   }
 
   /**
-   * Aborts every signal, waits up to 20 s for the functions that run under a lock, and ends the session. That frees the holds from `acquire()`,
+   * Aborts every signal, waits up to 20 s for the functions that run under a lock and for writes, and ends the session. That frees the holds from `acquire()`,
    * except timed ones. A function that runs on keeps its lock. May be called again. To let work finish, use `shutdown()`.
    */
   close(): Promise<void> {

@@ -165,6 +165,14 @@ describe('writes that take turns while a reader is silent', () => {
     expect(await fleet.finish(fleet.config.get('limits/x'))).toMatchObject({ value: 7 });
   });
 
+  it('do not hold up a second call with a shorter timeout', async () => {
+    const { fleet, client, codes } = await start();
+    void client.close();
+    await fleet.pass();
+    await fleet.finish(client.shutdown({ timeoutMs: 0 }));
+    expect(await codes).toMatchObject({ 0: 'ok', 3: 'CLIENT_CLOSED' });
+  });
+
   it('do not hold up a shutdown for long after its timeout', async () => {
     const { fleet, client, codes } = await start();
     await fleet.finish(client.shutdown({ timeoutMs: 4_000 }));
@@ -201,6 +209,18 @@ it.each(['app', 'prod'])(
     expect(await fleet.finish(calls)).toMatchObject(Array.from({ length: 3 }, () => ({ status: 'fulfilled' })));
   },
 );
+
+it("checks a closing client's last writes with its own readers", async () => {
+  const fleet = await Fleet.start();
+  const { client } = await fleet.add();
+  const values = [...Array.from({ length: 30 }, (_, at) => at + 2), 0];
+  const writes = Promise.allSettled(
+    values.map((value) => client.config('app').set('limits/max', value, { replace: true })),
+  );
+  await fleet.finish(client.close());
+  expect((await writes).slice(-2)).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'STRICT_REFUSED' } }]);
+  expect(await fleet.states()).toEqual([]);
+});
 
 it.each([1, 3])('gives generated writes the outcome of awaited ones, on %i nodes', async (nodes) => {
   const fleet = await Fleet.start({ nodes });

@@ -260,9 +260,12 @@ describe('a write that plans first', () => {
     const world = calling(...Object([PUT, GET, PUT, IMPORT]));
     const { order } = world.pipeline;
     await sent(world);
-    expect([order.count(), order.hasTurns]).toEqual([3, true]);
+    expect([order.count(), order.hasSettings()]).toEqual([3, true]);
     await world.respond(4);
-    expect([order.count(), order.hasTurns]).toEqual([2, false]);
+    expect([order.count(), order.hasSettings()]).toEqual([2, false]);
+    world.call(SET);
+    world.call(PUT);
+    expect([order.count(), order.hasSettings()]).toEqual([4, true]);
   });
 
   it('gives up its turn when it fails, and counts as unanswered until then', async () => {

@@ -41,8 +41,9 @@ export class WriteOrder {
     return count;
   }
 
-  /** Whether writes of settings wait for each other's responses. */
-  get hasTurns(): boolean {
+  /** Whether a write of settings is unanswered. */
+  hasSettings(): boolean {
+    for (let each = this.#last; each !== null; each = each.earlier) if (namesSettings(each.request)) return true;
     return !this.#planned.isEmpty;
   }
 

@@ -116,7 +116,7 @@ export class ClientShutdown {
   async #stopAndClose(): Promise<void> {
     const { core } = this;
     core.queues.waits.limit(null);
-    if (!this.#isInUse()) return core.close(this.#deadlineMs);
+    if (!this.#isInUse()) return core.close(() => this.#deadlineMs);
     core.stop();
     const { signal } = this.#patience;
     // The functions start no others, because no lock is granted any more.
@@ -130,7 +130,7 @@ export class ClientShutdown {
     const { session } = core;
     const isNeeded = (): boolean => session?.isLive === true && this.#isInUse();
     if (isNeeded()) return void this.#closeLater(isNeeded);
-    await core.close(this.#deadlineMs);
+    await core.close(() => this.#deadlineMs);
   }
 
   /** The client must not keep the process alive for a function that nothing else will ever wake. */
@@ -138,7 +138,7 @@ export class ClientShutdown {
     const { core } = this;
     const done = core.platform.unref?.(() => core.requests.awaitsAnswers);
     while (isNeeded() && (await core.sleeps.sleep(POLL_MS)));
-    await core.close(this.#deadlineMs);
+    await core.close(() => this.#deadlineMs);
     done?.();
   }
 
