@@ -103,6 +103,34 @@ describe('the check of writes', () => {
     expect(refusals.mock.lastCall?.[0]).toEqual([null, null, valid]);
   });
 
+  it('is repeated for an outdated write before later writes of the session are proposed', async () => {
+    const { log, propose, ended, refusals, codesOf } = world();
+    const [first, second, third] = [set('a'), set('b'), set('c')];
+    const slow = Promise.withResolvers<null[]>();
+    refusals.mockImplementation(([each]) => Object(each === second ? slow.promise : [null]));
+    propose.mockRejectedValueOnce(NO_LEADER);
+    ended.mockReturnValueOnce(true);
+    const codes = [first, second, third].map((each, at) => codesOf([each], { ...SESSION, sequences: [at + 1] }));
+    await nextTurn();
+    expect(log.proposed).toEqual([first]);
+    slow.resolve([null]);
+    await Promise.all(codes);
+    expect(log.proposed).toEqual([first, second, third]);
+  });
+
+  it('delays later writes of the session, but not their own checks', async () => {
+    const { log, refusals, codesOf } = world();
+    const [first, plain, last] = [set('a'), put('plain', '1'), set('b')];
+    const slow = Promise.withResolvers<null[]>();
+    refusals.mockReturnValueOnce(Object(slow.promise));
+    const codes = [first, plain, last].map((each, at) => codesOf([each], { ...SESSION, sequences: [at + 1] }));
+    await nextTurn();
+    expect([refusals.mock.calls.length, log.proposed]).toEqual([2, []]);
+    slow.resolve([null]);
+    await Promise.all(codes);
+    expect(log.proposed).toEqual([first, plain, last]);
+  });
+
   it('is told of the end of a proposal, even of one that fails', async () => {
     const { propose, ended, codesOf } = world();
     const commands = [set('a')];
