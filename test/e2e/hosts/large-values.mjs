@@ -31,6 +31,9 @@ async function atFollower(leaderId) {
 }
 
 async function step(name, call) {
+  // The test says when the next value may go.
+  console.log(`waiting for ${name}`);
+  await once(process.stdin, 'data');
   await setTimeout(PAUSE_MS);
   const startMs = performance.now();
   const outcome = await call().then(

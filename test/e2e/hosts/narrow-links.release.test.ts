@@ -2,15 +2,21 @@
 // @module-tag postgres
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { Network } from '../../support/hosts/network.js';
 import { builtFile } from '../../support/launcher/built-file.js';
+import { waitFor } from '../../support/wait-for.js';
 import { Site } from './site.js';
 
 const NODES = ['n1', 'n2', 'n3'];
 /** The promise leaves out a value that meets a scrub. All other settings are the defaults. */
 const NO_SCRUB = { LATCHKEY_VERIFY_INTERVAL_MS: '0' };
+const STEPS = ["a client's first write", 'a write under a lock', 'a read under a lock'];
+/** An eighth of a value. The clients' small writes keep the lag above zero. */
+const SMALL_LAG_BYTES = 64 * 1024;
+const CHECKPOINT_LIMIT_MS = 90_000;
 
 type Shape = {
   readonly hosts: readonly string[];
@@ -19,6 +25,8 @@ type Shape = {
   readonly roundTripMs: number;
   /** The senders and receivers of each narrow link. */
   readonly links: readonly (readonly [from: readonly string[], to: readonly string[]])[];
+  /** On a link to the database, the promise leaves out a value that meets the checkpoint of the previous one. */
+  readonly waitsForCheckpoints?: true;
 };
 
 const bothWays = (one: readonly string[], other: readonly string[]): Shape['links'] => [
@@ -39,12 +47,14 @@ const SHAPES: Record<string, Shape> = {
     start: (site) => startThreeNodes(site, 'postgres'),
     roundTripMs: 300,
     links: NODES.flatMap((name) => bothWays([name], [`db-${name}`])),
+    waitsForCheckpoints: true,
   },
   'the link to one Postgres': {
     hosts: ['n1', 'db'],
     start: startOnOnePostgres,
     roundTripMs: 300,
     links: bothWays(['n1'], ['db']),
+    waitsForCheckpoints: true,
   },
 };
 
@@ -84,8 +94,21 @@ async function startOnOnePostgres(site: Site): Promise<void> {
   await site.ready('n1', 'http://n1.test:7301');
 }
 
+async function waitForCheckpoints(site: Site): Promise<void> {
+  for (const endpoint of (site.variables['LATCHKEY_ENDPOINTS'] ?? '').split(',')) {
+    const name = new URL(endpoint).hostname.replace('.test', '');
+    const isLagSmall = async (): Promise<true | null> => {
+      const metrics = await site.request(name, `${endpoint}/metrics`);
+      if (Number(/^latchkey_checkpoint_lag_bytes (\d+)$/m.exec(metrics)?.[1]) < SMALL_LAG_BYTES) return true;
+      await setTimeout(500);
+      return null;
+    };
+    await waitFor(`the checkpoint of ${name}`, isLagSmall, CHECKPOINT_LIMIT_MS);
+  }
+}
+
 /** Returns what the clients have printed. */
-async function moveLargeValues({ hosts, start, roundTripMs, links }: Shape): Promise<string> {
+async function moveLargeValues({ hosts, start, roundTripMs, links, waitsForCheckpoints }: Shape): Promise<string> {
   await using network = await Network.of([...hosts, 'app', 'admin']);
   await network.useCongestionControl(process.env['CONGESTION_CONTROL'] ?? 'cubic');
   const site = new Site(network);
@@ -96,6 +119,11 @@ async function moveLargeValues({ hosts, start, roundTripMs, links }: Shape): Pro
   const link = { kilobitsPerSecond: 1_000, delayMs: roundTripMs / 2, queueMs: 200 };
   for (const [from, to] of links) await network.link(from, to, link);
   clients.child.stdin?.write('go\n');
+  for (const step of STEPS) {
+    await clients.printed(new RegExp(`^waiting for ${step}$`, 'm'));
+    if (waitsForCheckpoints) await waitForCheckpoints(site);
+    clients.child.stdin?.write('go\n');
+  }
   const { code } = await clients.ended;
   return `${clients.output}${code === 0 ? '' : `violation: exit code ${code}`}`;
 }
@@ -105,6 +133,6 @@ describe('512 KiB at 1 Mbit/s, with default settings', () => {
   it.for(Object.entries(SHAPES))('cross %s, and cost no lock', async ([, shape]) => {
     const output = await moveLargeValues(shape);
     expect(output).not.toContain('violation');
-    expect(output.match(/: done$/gm)).toHaveLength(3);
+    expect(output.match(/: done$/gm)).toHaveLength(STEPS.length);
   });
 });
