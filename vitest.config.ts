@@ -6,7 +6,7 @@ import { checkRequirements } from './test/support/requirements.js';
 import { SkipReporter } from './test/support/skip-reporter.js';
 import { SlowFirstSequencer } from './test/support/slow-first-sequencer.js';
 import { SlowestFilesReporter } from './test/support/slowest-files-reporter.js';
-import { findTestFiles, isIsolated, type Kind, kindOf } from './test/support/suites.js';
+import { findTestFiles, type Kind, kindOf, modeOf, MODES } from './test/support/suites.js';
 import { mutationPlugin } from './tools/mutation/apply-mutant.mjs';
 
 const source = (path: string) => fileURLToPath(new URL(path, import.meta.url));
@@ -24,16 +24,18 @@ const KUBERNETES = 'test/distribution/kubernetes';
 const UPGRADE = 'test/distribution/upgrade/';
 const files = findTestFiles(source('.')).filter((path) => !path.startsWith(KUBERNETES) || isNamed(KUBERNETES));
 
-/** Vitest sets isolation and global setup per project, so a kind has up to four. */
+/** Vitest sets isolation, workers and global setup per project, so a kind has several. */
 function projectsOf(kind: Kind, testTimeout: number): ViteUserConfig[] {
   return [true, false].flatMap((isUpgrade) =>
-    [false, true].flatMap((isolate) => {
+    MODES.flatMap((mode) => {
       const include = files.filter(
-        (path) => kindOf(path) === kind && path.startsWith(UPGRADE) === isUpgrade && isIsolated(path) === isolate,
+        (path) => kindOf(path) === kind && path.startsWith(UPGRADE) === isUpgrade && modeOf(path) === mode,
       );
-      const name = `${kind}${isUpgrade ? '-upgrade' : ''}${isolate ? '-isolated' : ''}`;
+      const name = `${kind}${isUpgrade ? '-upgrade' : ''}${mode === 'shared' ? '' : `-${mode}`}`;
       const globalSetup = isUpgrade ? [`${UPGRADE}released-build.ts`] : [];
-      return include.length === 0 ? [] : project({ name, include, isolate, globalSetup, testTimeout });
+      const isolate = mode !== 'shared';
+      const workers = mode === 'alone' ? { maxWorkers: 1, sequence: { groupOrder: 1 } } : {};
+      return include.length === 0 ? [] : project({ name, include, isolate, globalSetup, testTimeout, ...workers });
     }),
   );
 }

@@ -13,14 +13,16 @@ export function kindOf(path: string): Kind {
   return isSystem ? 'system' : 'quick';
 }
 
-/** Whether the file gets a process of its own. */
-export function isIsolated(path: string): boolean {
-  return path.includes('.isolated.');
+/** An `isolated` file gets a process of its own. An `alone` file does too, and no other file runs meanwhile. */
+export const MODES = ['shared', 'isolated', 'alone'] as const;
+
+export function modeOf(path: string): (typeof MODES)[number] {
+  return MODES.find((mode) => path.includes(`.${mode}.`)) ?? 'shared';
 }
 
 /** The path without the suffixes that say how the file runs. */
 export function stemOf(path: string): string {
-  return path.replace(/(\.isolated)?(\.system|\.release)?\.test\.ts$/, '');
+  return path.replace(/(\.isolated|\.alone)?(\.system|\.release)?\.test\.ts$/, '');
 }
 
 export function findTestFiles(root: string): string[] {

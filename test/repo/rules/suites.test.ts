@@ -28,7 +28,7 @@ it.each([
 });
 
 it('has no name whose suffixes are out of order, or name no kind', () => {
-  expect(files.filter((path) => /\.(isolated|system|release|deep)\b/.test(stemOf(path)))).toEqual([]);
+  expect(files.filter((path) => /\.(isolated|alone|system|release|deep)\b/.test(stemOf(path)))).toEqual([]);
 });
 
 it('has no file that is named like a test, but runs in no suite', () => {
