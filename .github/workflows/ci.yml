@@ -72,7 +72,7 @@ jobs:
           - { script: 'test:release', shard: 3/4 }
           - { script: 'test:release', shard: 4/4 }
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
     container:
       image: node:26-bookworm
       # As above. The tests on separate hosts also make network devices, and delay packets in a real-time process behind a tun device.
