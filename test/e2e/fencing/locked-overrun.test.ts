@@ -52,6 +52,14 @@ describe.each(Object.entries({ TypeORM: inTypeOrm, pg: inPg }))('after maxHoldMs
     );
     expect([outcome, await balance()]).toEqual([expect.any(Error), 1]);
   });
+
+  it("a method's own transaction writes nothing, even if it had only begun", async () => {
+    const outcome = await overrun(
+      (call) => call(pool),
+      (_sql, hang) => inTransaction((sql) => hang().then(() => overwrite(sql))),
+    );
+    expect([outcome, await balance()]).toEqual([expect.any(Error), 1]);
+  });
 });
 
 it('lets a method without a transaction record its failure after maxHoldMs', async () => {

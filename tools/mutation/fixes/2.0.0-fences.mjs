@@ -85,6 +85,18 @@ export const FIXES_2_0_FENCES = [
     },
   },
   {
+    id: 'task-shares-kept-lock',
+    breaks: "a method's task reads in its own transaction before the caller's commit",
+    file: 'apps/sdk/src/nest/locks/outlast.ts',
+    find: 'holders.length > 0 ? []',
+    replace: 'false ? []',
+    tests: ['test/e2e/fencing/locked-tasks.test.ts', '--testNamePattern=of pg fails, and names the step'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'keeps its lock until the commit',
+    },
+  },
+  {
     id: 'locked-writes-after-rollback',
     breaks: "a method that outlasts maxHoldMs writes outside its caller's transaction",
     file: 'apps/sdk/src/nest/locks/transactions.ts',

@@ -17,14 +17,16 @@ const outerCalls = chainStore<readonly OuterCall[]>();
 const locksOf = (method: object): readonly object[] => Reflect.getMetadata(METHOD_LOCKS, method) ?? [];
 
 /** The decorators and interceptors around this call of the method that `wrapper` locks. */
-export function outerEnclosure(wrapper: object): Enclosure | undefined {
+export function outerEnclosures(wrapper: object): readonly Enclosure[] {
   const calls = outerCalls.getStore()?.filter(({ locks, enclosure }) => enclosure.isOpen && locks.includes(wrapper));
-  const own = calls?.at(-1);
+  const [outermost, own] = [calls?.[0], calls?.at(-1)];
+  if (outermost === undefined || own === undefined) return [];
   // A task of the method can call it again between its end and the commit. That call has a transaction of its own.
   const isAfterwards = calls?.some(
-    (each) => each !== own && each.locks === own?.locks && each.enclosure.kept.length > 0,
+    (each) => each !== own && each.locks === own.locks && each.enclosure.kept.length > 0,
   );
-  return (isAfterwards === true ? own : calls?.[0])?.enclosure;
+  // The outermost one ends first if a task of its method makes this call.
+  return isAfterwards === true || outermost === own ? [own.enclosure] : [outermost.enclosure, own.enclosure];
 }
 
 /** Keeps the locks until the promise of `call` has settled. It rejects if one was lost before. */

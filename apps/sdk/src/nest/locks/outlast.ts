@@ -1,7 +1,7 @@
 // Keeps the lock of a `@Locked` call until its caller's transaction has ended. Otherwise the next holder would read old data.
 import { InvalidArgumentError, LockHeldError, LockNotHeldError } from '../../errors/latchkey-error.js';
 import { CHECKED_HOLDS } from '../../fencing/fence-check.js';
-import { enclosingFrames, withFrames, type Frame } from '../../locks/call-chain.js';
+import { chainStore, enclosingFrames, withFrames, type Frame } from '../../locks/call-chain.js';
 import { namesOf } from '../../locks/entry-request.js';
 import { afterRun } from '../../locks/interrupted-run.js';
 import type { Lock } from '../../locks/lock.js';
@@ -12,8 +12,8 @@ import type { CallTransactions } from './transactions.js';
 /** How many of a transaction's other locks a call reports, so that the cluster can detect a deadlock. */
 const MAX_REPORTED_LOCKS = 16;
 
-/** The calls whose methods have ended. */
-const keptFrames = new WeakSet<Frame>();
+/** Earlier calls of the caller's transaction, whose locks it holds although it does not run inside their methods. */
+const earlierCalls = chainStore<readonly Frame[]>();
 /** The names of the locks that are kept for a transaction which only the method's statements have shown. */
 const keptUnshared = new Set<readonly string[]>();
 
@@ -24,7 +24,7 @@ type Call = {
   readonly isReentrant: boolean;
   readonly transactions: CallTransactions;
   /** The decorators and interceptors around the method. */
-  readonly outer: Enclosure | undefined;
+  readonly outer: readonly Enclosure[];
 };
 /** Calls the method. */
 export type Outlast = (lock: Lock, method: () => Promise<unknown>) => Promise<unknown>;
@@ -39,14 +39,16 @@ export async function runOutlasting(
 ): Promise<unknown> {
   const { names, transactions, outer } = call;
   const overlaps = (others: readonly string[]): boolean => others.some((name) => names.includes(name));
-  // A call inside a holder of its lock waits for it or re-enters it, as its options say.
-  const isNested = enclosingFrames().some(
-    (frame) => frame.entry !== null && !keptFrames.has(frame) && overlaps(namesOf(frame.entry.parts)),
+  const earlier = earlierCalls.getStore() ?? [];
+  // A call inside a holder of its lock waits for it or re-enters it, as its options say. So does a task that outlives the holder's
+  // method: it may have a transaction of its own, which would read old data until the holder's has ended.
+  const holders = enclosingFrames().filter(
+    (frame) => frame.entry !== null && !earlier.includes(frame) && overlaps(namesOf(frame.entry.parts)),
   );
   // An unrelated task can inherit a context, and would read old data under a shared lock.
   const { inherited } = transactions;
-  const sure = [...transactions.visible, ...(outer ? [outer] : [])];
-  const shared = isNested ? [] : [...new Set([...sure, ...(call.isReentrant ? inherited : [])])];
+  const sure = [...transactions.visible, ...outer];
+  const shared = holders.length > 0 ? [] : [...new Set([...sure, ...(call.isReentrant ? inherited : [])])];
   const turns = Promise.all(shared.map((enclosure) => enclosure.turns.take(names)));
   // Without its turn, the call waits for the lock like any other, and gets the usual error.
   const hasTurn = shared.length === 0 || (await withTimeout(turns, Math.min(call.waitMs, MAX_TIMER_MS))) !== TIMED_OUT;
@@ -59,6 +61,7 @@ export async function runOutlasting(
   return new Promise((resolve, reject) => {
     const outlast: Outlast = async (lock, method) => {
       const frame = enclosingFrames().at(-1);
+      const hasReentered = holders.some(({ entry }) => entry === frame?.entry);
       const outcome = transactions.during(method);
       const [{ status }] = await Promise.allSettled([outcome]);
       const entry = frame?.entry;
@@ -67,8 +70,9 @@ export async function runOutlasting(
       const { unprotected, fenced, isBlind } = await transactions.stillOpen(hasCheckedFence);
       // The fence's row stands in for the lock, so it has the same limit.
       for (const enclosure of fenced) enclosure.limit(entry.limitMs, () => overdue(call.label));
-      if (status === 'fulfilled' && outer?.isOpen) unprotected.push(outer);
-      if (status === 'fulfilled' && isBlind && !hasCheckedFence && !isNested) throw afterRun(cannotOutlast(call.label));
+      if (status === 'fulfilled') unprotected.push(...outer.filter(({ isOpen }) => isOpen));
+      if (status === 'fulfilled' && isBlind && !hasCheckedFence && !hasReentered)
+        throw afterRun(cannotOutlast(call.label));
       const open = unprotected.filter((enclosure) => !enclosure.keeps(names, entry.ended));
       if (open.length === 0) return outcome;
       const ends = open.map((enclosure) =>
@@ -81,17 +85,25 @@ export async function runOutlasting(
           finished: async () => (open.some(({ isOpen }) => isOpen) ? undefined : running),
         }),
       );
-      keptFrames.add(frame);
-      if (!open.some((each) => shared.includes(each) && each !== outer)) keptUnshared.add(names);
+      if (!open.some((each) => shared.includes(each) && !outer.includes(each))) keptUnshared.add(names);
       resolve(outcome);
       await untilAborted(Promise.all(ends), entry.ended);
       keptUnshared.delete(names);
       await Promise.all(ends);
       return outcome;
     };
-    const running = withFrames(frames, () => transactions.around(async () => run(outlast, same.length > 0)));
+    const running = afterCalls(frames, () => transactions.around(async () => run(outlast, same.length > 0)));
     running.then(resolve, (error: unknown) => reject([...keptUnshared].some(overlaps) ? withAdvice(error) : error));
   }).finally(() => void turns.then((ends) => ends.forEach((end) => end())));
+}
+
+function afterCalls<Result>(frames: readonly Frame[], task: () => Result): Result {
+  if (frames.length === 0) return task();
+  const enclosing = enclosingFrames();
+  // A task stays inside the method that has started it, even if that call is reported for its transaction too.
+  const added = frames.filter((frame) => !enclosing.includes(frame));
+  const earlier = earlierCalls.getStore()?.filter(({ entry }) => entry !== null) ?? [];
+  return earlierCalls.run([...earlier, ...added], () => withFrames(added, task));
 }
 
 const withAdvice = (error: unknown): unknown =>

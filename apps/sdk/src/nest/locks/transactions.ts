@@ -23,11 +23,22 @@ type Event = { readonly queryRunner: QueryRunner; readonly query?: string };
 
 /** TypeORM has no event for a transaction whose connection is lost or released. */
 const RUNNER_POLL_MS = 250;
+/**
+ * A single statement that begins or configures a transaction. It touches no data, and must not keep the lock:
+ * a task of the method may send it, and then wait for that lock.
+ */
+const PREAMBLE = /^\s*(?:begin|start|set)\b[^;]*(?:;\s*)?$/i;
 
 const enclosures = new WeakMap<object, Enclosure>();
 /** The enclosures of opaque transactions whose end is known. */
 const followed = new WeakSet<Enclosure>();
 const calls = chainStore<readonly CallTransactions[]>();
+
+type Statement = {
+  /** Whether it checks this call's fence. */
+  readonly fences: boolean;
+  readonly isPreamble: boolean;
+};
 
 type StillOpen = {
   readonly unprotected: Enclosure[];
@@ -46,6 +57,8 @@ export class CallTransactions {
   /** What the call was given. Unless it stands for another object, as a savepoint does, it shows whether it is open. */
   readonly #given = new Set<object>();
   readonly #used = new Set<PgTransaction>();
+  /** Those of them in which the call has sent more than a preamble. */
+  readonly #withData = new WeakSet<PgTransaction>();
   /** Where the call has checked a fence. */
   readonly #fenced = new Set<QueryRunner | PgTransaction>();
   state: 'waiting' | 'running' | 'ended' = 'waiting';
@@ -128,7 +141,7 @@ export class CallTransactions {
     for (const client of this.#clients)
       if (await hasTransaction(client).catch(() => false)) isFenced.set(enclosureOfClient(client), hasCheckedFence);
     for (const used of this.#used)
-      if (used.isOpen) isFenced.set(enclosureOfClient(used.client), this.#fenced.has(used));
+      if (used.isOpen && this.#withData.has(used)) isFenced.set(enclosureOfClient(used.client), this.#fenced.has(used));
     // A library that runs on `pg` ends its transaction there.
     const ends = [...isFenced.keys()].map(({ ended }) => ended);
     // The method may have committed one itself.
@@ -151,18 +164,19 @@ export class CallTransactions {
     };
   }
 
-  /** @param fences whether the statement checks this call's fence */
-  noteRunner(runner: QueryRunner, fences: boolean): void {
+  noteRunner(runner: QueryRunner, { fences, isPreamble }: Statement): void {
+    if (isPreamble) return;
     this.#forget(this.#runners, ({ isReleased }) => isReleased);
     this.#runners.add(runner);
     if (fences) this.#fenced.add(runner);
   }
 
-  notePgClient(client: SqlRunner, fences: boolean): void {
+  notePgClient(client: SqlRunner, { fences, isPreamble }: Statement): void {
     const transaction = transactionOf(client);
     if (transaction === undefined) return;
     this.#forget(this.#used, ({ hasEnded }) => hasEnded);
     this.#used.add(transaction);
+    if (!isPreamble) this.#withData.add(transaction);
     if (fences) this.#fenced.add(transaction);
   }
 
@@ -208,14 +222,17 @@ async function afterTransaction({ queryRunner }: Event): Promise<void> {
   if (!queryRunner.isTransactionActive) await enclosures.get(queryRunner)?.end();
 }
 
-function noteStatement(text: string, note: (call: CallTransactions, fences: boolean) => void): void {
+function noteStatement(text: string, note: (call: CallTransactions, statement: Statement) => void): void {
   const enclosing = calls.getStore() ?? [];
-  for (const call of enclosing)
-    if (call.state === 'running') note(call, call === enclosing.at(-1) && text.includes('INSERT INTO latchkey_fence'));
+  for (const call of enclosing) {
+    if (call.state !== 'running') continue;
+    const fences = call === enclosing.at(-1) && text.includes('INSERT INTO latchkey_fence');
+    note(call, { fences, isPreamble: PREAMBLE.test(text) });
+  }
 }
 
 export const notePgStatement = (client: SqlRunner, text: string): void =>
-  noteStatement(text, (call, fences) => call.notePgClient(client, fences));
+  noteStatement(text, (call, statement) => call.notePgClient(client, statement));
 
 export const refusalOfCall = (): CallTransactions['refusal'] =>
   calls.getStore()?.find(({ refusal }) => refusal)?.refusal;
@@ -226,7 +243,7 @@ export const isInLockedCall = (): boolean =>
 
 const SUBSCRIBER = {
   beforeQuery: ({ queryRunner, query = '' }: Event): void =>
-    noteStatement(query, (call, fences) => call.noteRunner(queryRunner, fences)),
+    noteStatement(query, (call, statement) => call.noteRunner(queryRunner, statement)),
   beforeTransactionCommit: ({ queryRunner }: Event): void => enclosures.get(queryRunner)?.assertHeld(),
   afterTransactionCommit: afterTransaction,
   afterTransactionRollback: afterTransaction,
