@@ -61,7 +61,7 @@ export const inPg: InTransaction = async (work) => {
   }
 };
 
-const Transactional: MethodDecorator = (_target, _key, descriptor: PropertyDescriptor) => {
+export const Transactional: MethodDecorator = (_target, _key, descriptor: PropertyDescriptor) => {
   const method = descriptor.value;
   descriptor.value = function (...args: unknown[]): unknown {
     return inPg(() => method.apply(this, args));

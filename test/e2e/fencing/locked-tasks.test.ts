@@ -1,10 +1,22 @@
 // @module-tag postgres
 // A `@Locked` method starts a task, such as an event's listener, that takes the same lock in a transaction of its own.
 import { describe, expect, it } from 'vitest';
-import type { SqlRunner } from '@latchkey/sdk';
+import { detached, type SqlRunner } from '@latchkey/sdk';
 import { Locked } from '../../../apps/sdk/src/nest/index.js';
 import { Gate } from '../../../apps/sdk/src/nest/test-support/replicas.js';
-import { balance, dataSource, deposit, inPg, inTypeOrm, pool, start, useAccounts } from './locked-accounts.js';
+import { collectWholeHeap } from '../../support/heap.js';
+import {
+  balance,
+  current,
+  dataSource,
+  deposit,
+  inPg,
+  inTypeOrm,
+  pool,
+  start,
+  Transactional,
+  useAccounts,
+} from './locked-accounts.js';
 
 useAccounts();
 
@@ -32,7 +44,10 @@ describe.each(Object.entries({ pg: inPg, TypeORM: inTypeOrm, 'TypeORM with an is
     });
 
     /** The task asks between the method's end and the commit of the method's caller. */
-    async function askBeforeCommit(prepare: (sql: SqlRunner) => Promise<unknown>) {
+    async function askBeforeCommit(
+      prepare: (sql: SqlRunner) => Promise<unknown>,
+      ask = (call: () => Promise<unknown>) => call(),
+    ) {
       const { accounts } = await start();
       const prepared = new Gate();
       let task: Promise<unknown> | undefined;
@@ -41,7 +56,7 @@ describe.each(Object.entries({ pg: inPg, TypeORM: inTypeOrm, 'TypeORM with an is
           task = inTransaction(async (sql) => {
             await prepare(sql);
             await prepared.pass();
-            return accounts.run(sql, () => deposit(sql));
+            return ask(() => accounts.run(sql, () => deposit(sql)));
           }).catch((error: unknown) => error);
           await prepared.reachedBy(1);
           await deposit(first);
@@ -54,6 +69,31 @@ describe.each(Object.entries({ pg: inPg, TypeORM: inTypeOrm, 'TypeORM with an is
 
     it('waits for the commit if it asks after the method', async () => {
       expect(await askBeforeCommit(async () => undefined)).toEqual([undefined, 2]);
+    });
+
+    it('lets its own calls take turns', async () => {
+      const twice = (call: () => Promise<unknown>) => Promise.all([call(), call()]).then(() => undefined);
+      expect(await askBeforeCommit(async () => undefined, twice)).toEqual([undefined, 3]);
+    });
+
+    it("shares the lock if it is the method's transaction too", async () => {
+      const { accounts } = await start();
+      const ended = new Gate();
+      await inTransaction(async (sql) => {
+        let task: Promise<unknown> | undefined;
+        await accounts.run(sql, () => {
+          task = ended.pass().then(() => accounts.run(sql, () => deposit(sql)));
+          return deposit(sql);
+        });
+        ended.open();
+        await task;
+      });
+      expect(await balance()).toBe(2);
+    });
+
+    it('does not get the lock by detaching only its call', async () => {
+      const outcome = await askBeforeCommit((sql) => sql.query('TABLE account'), detached);
+      expect(outcome).toEqual([expect.objectContaining({ code: 'DEADLOCK' }), 1]);
     });
 
     it('fails, and names the step, if the lock is kept for a statement that it has run', async () => {
@@ -77,13 +117,69 @@ it.each([
       for (const text of statements) await client.query(text);
     });
     expect(await holders()).toBe(1);
-    await accounts.run(client, () => deposit(client));
     await client.query('COMMIT');
   } finally {
     client.release();
   }
   await expect.poll(holders).toBe(0);
+});
+
+it('shares the lock of a transaction that a method begins on the connection that it is given', async () => {
+  const { accounts } = await start();
+  await using runner = dataSource.createQueryRunner();
+  await accounts.run(runner, () => runner.startTransaction().then(() => deposit(runner)));
+  await accounts.run(runner, () => deposit(runner));
+  await runner.commitTransaction();
   expect(await balance()).toBe(2);
+});
+
+it.each([inPg, inTypeOrm])(
+  "shares the lock of a caller's transaction that was in a closure (%#)",
+  async (inTransaction) => {
+    const { accounts } = await start();
+    await inTransaction(async (sql) => {
+      await accounts.run(null, () => deposit(sql));
+      await accounts.run(sql, () => deposit(sql));
+    });
+    expect(await balance()).toBe(2);
+  },
+);
+
+it("does not share a lock among tasks through their starter's decorator", async () => {
+  class Orders {
+    @Transactional @Locked('orders/:0') async run(_id: number, work: () => Promise<unknown>): Promise<unknown> {
+      return work();
+    }
+  }
+  const orders = (await start(Orders)).app.get(Orders);
+  await orders.run(1, () => Promise.all([1, 2, 3].map(() => orders.run(2, () => deposit(current())))));
+  expect(await balance()).toBe(3);
+});
+
+it('keeps no earlier result of a method that starts its own next call', async () => {
+  const last = new Gate();
+  const results: WeakRef<object>[] = [];
+  let latest: Promise<unknown> | undefined;
+  class Pager {
+    @Transactional @Locked('pager') async step(): Promise<object> {
+      const result = {};
+      if (results.push(new WeakRef(result)) < 10) latest = this.step();
+      else await last.pass();
+      return result;
+    }
+  }
+  await (
+    await start(Pager)
+  ).app
+    .get(Pager)
+    .step()
+    .then(() => undefined);
+  await last.reachedBy(1);
+  collectWholeHeap();
+  const alive = results.slice(0, 5).filter((result) => result.deref() !== undefined);
+  last.open();
+  await latest;
+  expect(alive).toEqual([]);
 });
 
 it("keeps a task's lock for its own decorator, whose transaction cannot be seen", async () => {

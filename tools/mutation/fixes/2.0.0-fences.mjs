@@ -88,8 +88,8 @@ export const FIXES_2_0_FENCES = [
     id: 'task-shares-kept-lock',
     breaks: "a method's task reads in its own transaction before the caller's commit",
     file: 'apps/sdk/src/nest/locks/outlast.ts',
-    find: 'holders.length > 0 ? []',
-    replace: 'false ? []',
+    find: 'isShared: !transactions.hasBegun(enclosure),',
+    replace: 'isShared: true,',
     tests: ['test/e2e/fencing/locked-tasks.test.ts', '--testNamePattern=of pg fails, and names the step'],
     undoes: {
       release: '2.0.0',

@@ -10,6 +10,8 @@ export type KeptLock = {
   readonly names: readonly string[];
   readonly lock: Lock;
   readonly frame: Frame;
+  /** Whether the enclosure's later calls may use it. */
+  readonly isShared: boolean;
   /** Aborts when its hold ends. */
   readonly ended: AbortSignal;
   /** Settles like the lock's `run`, after the release. */
@@ -38,7 +40,7 @@ export class Enclosure {
   /** Resolves when the lock may be released. */
   keep(kept: KeptLock): Promise<void> {
     this.kept.push(kept);
-    for (const name of kept.names) this.#keptByName.set(name, [...this.keptOf([name]), kept]);
+    for (const name of kept.isShared ? kept.names : []) this.#keptByName.set(name, [...this.keptOf([name]), kept]);
     if (this.isOpen) listenForAbort(kept.ended, this.onLoss);
     return this.ended;
   }
@@ -76,7 +78,9 @@ export class Enclosure {
     for (const timer of this.#limits) clearTimeout(timer);
     for (const { ended } of this.kept) stopListening(ended, this.onLoss);
     this.#onEnded();
-    const outcomes = await Promise.allSettled(this.kept.map(({ finished }) => finished()));
+    // The context of a task may refer to this for long.
+    this.#keptByName.clear();
+    const outcomes = await Promise.allSettled(this.kept.splice(0).map(({ finished }) => finished()));
     return outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
   }
 }

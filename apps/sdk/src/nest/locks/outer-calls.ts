@@ -17,16 +17,16 @@ const outerCalls = chainStore<readonly OuterCall[]>();
 const locksOf = (method: object): readonly object[] => Reflect.getMetadata(METHOD_LOCKS, method) ?? [];
 
 /** The decorators and interceptors around this call of the method that `wrapper` locks. */
-export function outerEnclosures(wrapper: object): readonly Enclosure[] {
-  const calls = outerCalls.getStore()?.filter(({ locks, enclosure }) => enclosure.isOpen && locks.includes(wrapper));
-  const [outermost, own] = [calls?.[0], calls?.at(-1)];
-  if (outermost === undefined || own === undefined) return [];
-  // A task of the method can call it again between its end and the commit. That call has a transaction of its own.
-  const isAfterwards = calls?.some(
-    (each) => each !== own && each.locks === own.locks && each.enclosure.kept.length > 0,
-  );
-  // The outermost one ends first if a task of its method makes this call.
-  return isAfterwards === true || outermost === own ? [own.enclosure] : [outermost.enclosure, own.enclosure];
+export function outerEnclosure(wrapper: object): Enclosure | undefined {
+  return outerCalls.getStore()?.find(({ locks, enclosure }) => enclosure.isOpen && locks.includes(wrapper))?.enclosure;
+}
+
+/** Runs the method that `wrapper` locks. If it or its task calls it again, that call may have a transaction of its own. */
+export function insideOuterCalls<Result>(wrapper: object, method: () => Result): Result {
+  const calls = outerCalls
+    .getStore()
+    ?.map(({ locks, enclosure }) => ({ locks: locks.filter((each) => each !== wrapper), enclosure }));
+  return calls === undefined ? method() : outerCalls.run(calls, method);
 }
 
 /** Keeps the locks until the promise of `call` has settled. It rejects if one was lost before. */

@@ -1,7 +1,7 @@
 // Keeps the lock of a `@Locked` call until its caller's transaction has ended. Otherwise the next holder would read old data.
 import { InvalidArgumentError, LockHeldError, LockNotHeldError } from '../../errors/latchkey-error.js';
 import { CHECKED_HOLDS } from '../../fencing/fence-check.js';
-import { chainStore, enclosingFrames, withFrames, type Frame } from '../../locks/call-chain.js';
+import { enclosingFrames, withFrames, type Frame } from '../../locks/call-chain.js';
 import { namesOf } from '../../locks/entry-request.js';
 import { afterRun } from '../../locks/interrupted-run.js';
 import type { Lock } from '../../locks/lock.js';
@@ -12,8 +12,8 @@ import type { CallTransactions } from './transactions.js';
 /** How many of a transaction's other locks a call reports, so that the cluster can detect a deadlock. */
 const MAX_REPORTED_LOCKS = 16;
 
-/** Earlier calls of the caller's transaction, whose locks it holds although it does not run inside their methods. */
-const earlierCalls = chainStore<readonly Frame[]>();
+/** The calls whose methods have ended. */
+const keptFrames = new WeakSet<Frame>();
 /** The names of the locks that are kept for a transaction which only the method's statements have shown. */
 const keptUnshared = new Set<readonly string[]>();
 
@@ -24,7 +24,7 @@ type Call = {
   readonly isReentrant: boolean;
   readonly transactions: CallTransactions;
   /** The decorators and interceptors around the method. */
-  readonly outer: readonly Enclosure[];
+  readonly outer: Enclosure | undefined;
 };
 /** Calls the method. */
 export type Outlast = (lock: Lock, method: () => Promise<unknown>) => Promise<unknown>;
@@ -39,15 +39,13 @@ export async function runOutlasting(
 ): Promise<unknown> {
   const { names, transactions, outer } = call;
   const overlaps = (others: readonly string[]): boolean => others.some((name) => names.includes(name));
-  const earlier = earlierCalls.getStore() ?? [];
-  // A call inside a holder of its lock waits for it or re-enters it, as its options say. So does a task that outlives the holder's
-  // method: it may have a transaction of its own, which would read old data until the holder's has ended.
+  // A call inside a holder of its lock waits for it or re-enters it, as its options say.
   const holders = enclosingFrames().filter(
-    (frame) => frame.entry !== null && !earlier.includes(frame) && overlaps(namesOf(frame.entry.parts)),
+    (frame) => frame.entry !== null && !keptFrames.has(frame) && overlaps(namesOf(frame.entry.parts)),
   );
   // An unrelated task can inherit a context, and would read old data under a shared lock.
   const { inherited } = transactions;
-  const sure = [...transactions.visible, ...outer];
+  const sure = [...transactions.visible, ...(outer ? [outer] : [])];
   const shared = holders.length > 0 ? [] : [...new Set([...sure, ...(call.isReentrant ? inherited : [])])];
   const turns = Promise.all(shared.map((enclosure) => enclosure.turns.take(names)));
   // Without its turn, the call waits for the lock like any other, and gets the usual error.
@@ -70,7 +68,7 @@ export async function runOutlasting(
       const { unprotected, fenced, isBlind } = await transactions.stillOpen(hasCheckedFence);
       // The fence's row stands in for the lock, so it has the same limit.
       for (const enclosure of fenced) enclosure.limit(entry.limitMs, () => overdue(call.label));
-      if (status === 'fulfilled') unprotected.push(...outer.filter(({ isOpen }) => isOpen));
+      if (status === 'fulfilled' && outer?.isOpen) unprotected.push(outer);
       if (status === 'fulfilled' && isBlind && !hasCheckedFence && !hasReentered)
         throw afterRun(cannotOutlast(call.label));
       const open = unprotected.filter((enclosure) => !enclosure.keeps(names, entry.ended));
@@ -80,30 +78,23 @@ export async function runOutlasting(
           names,
           lock,
           frame,
+          isShared: !transactions.hasBegun(enclosure),
           ended: entry.ended,
           // The lock may have to outlast another enclosure, which ends only after this one.
           finished: async () => (open.some(({ isOpen }) => isOpen) ? undefined : running),
         }),
       );
-      if (!open.some((each) => shared.includes(each) && !outer.includes(each))) keptUnshared.add(names);
+      keptFrames.add(frame);
+      if (!open.some((each) => shared.includes(each) && each !== outer)) keptUnshared.add(names);
       resolve(outcome);
       await untilAborted(Promise.all(ends), entry.ended);
       keptUnshared.delete(names);
       await Promise.all(ends);
       return outcome;
     };
-    const running = afterCalls(frames, () => transactions.around(async () => run(outlast, same.length > 0)));
+    const running = withFrames(frames, () => transactions.around(async () => run(outlast, same.length > 0)));
     running.then(resolve, (error: unknown) => reject([...keptUnshared].some(overlaps) ? withAdvice(error) : error));
   }).finally(() => void turns.then((ends) => ends.forEach((end) => end())));
-}
-
-function afterCalls<Result>(frames: readonly Frame[], task: () => Result): Result {
-  if (frames.length === 0) return task();
-  const enclosing = enclosingFrames();
-  // A task stays inside the method that has started it, even if that call is reported for its transaction too.
-  const added = frames.filter((frame) => !enclosing.includes(frame));
-  const earlier = earlierCalls.getStore()?.filter(({ entry }) => entry !== null) ?? [];
-  return earlierCalls.run([...earlier, ...added], () => withFrames(added, task));
 }
 
 const withAdvice = (error: unknown): unknown =>

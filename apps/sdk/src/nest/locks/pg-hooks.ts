@@ -5,7 +5,7 @@ import Module from 'node:module';
 import { detached } from '../../locks/call-chain.js';
 import { refuseStatement } from './commit-guard.js';
 import { Crowd, type PgPool, type PoolGauge, type Served } from './crowded-pools.js';
-import { noteBegin, noteBusy } from './pg-transactions.js';
+import { BEGIN, noteBegin, noteBusy } from './pg-transactions.js';
 import { isInLockedCall, notePgStatement, refusalOfCall } from './transactions.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
 
@@ -18,7 +18,6 @@ type Connect = (this: ObservedPool, callback?: Served) => unknown;
 type Acquire = (this: object, ...args: unknown[]) => unknown;
 
 const PG_MAIN = /[\\/]pg[\\/]lib[\\/]index\.js$/;
-const BEGIN = /^\s*(?:begin|start)\b/i;
 
 /** Knex and Sequelize keep their `pg` clients in pools of their own. */
 const OTHER_POOLS: readonly (readonly [main: RegExp, gaugeOf: (pool: object) => PoolGauge])[] = [

@@ -17,6 +17,8 @@ export type PgTransaction = {
   holder?: object | undefined;
 };
 
+export const BEGIN: RegExp = /^\s*(?:begin|start)\b/i;
+
 const current = new WeakMap<SqlRunner, PgTransaction>();
 const begun = chainStore<PgTransaction>();
 const unended = new Set<PgTransaction>();

@@ -8,7 +8,7 @@ import { chainStore, enclosingFrames } from '../../locks/call-chain.js';
 import { hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
 import { Enclosure } from './enclosure.js';
-import { inheritedClient, possibleTransactions, transactionOf, type PgTransaction } from './pg-transactions.js';
+import { BEGIN, inheritedClient, possibleTransactions, transactionOf, type PgTransaction } from './pg-transactions.js';
 import type { TransactionSource } from './transaction-source.js';
 
 type DataSource = { readonly subscribers: object[]; readonly manager?: unknown };
@@ -37,6 +37,7 @@ const calls = chainStore<readonly CallTransactions[]>();
 type Statement = {
   /** Whether it checks this call's fence. */
   readonly fences: boolean;
+  readonly begins: boolean;
   readonly isPreamble: boolean;
 };
 
@@ -59,6 +60,8 @@ export class CallTransactions {
   readonly #used = new Set<PgTransaction>();
   /** Those of them in which the call has sent more than a preamble. */
   readonly #withData = new WeakSet<PgTransaction>();
+  /** The connections on which the method, or a task of it, has begun a transaction. */
+  readonly #begun = new WeakSet<SqlRunner>();
   /** Where the call has checked a fence. */
   readonly #fenced = new Set<QueryRunner | PgTransaction>();
   state: 'waiting' | 'running' | 'ended' = 'waiting';
@@ -70,6 +73,7 @@ export class CallTransactions {
   constructor(sources: readonly TransactionSource[], args: readonly unknown[]) {
     for (const source of sources) ignoringErrors(() => this.#addSource(source));
     for (const argument of args) search(argument, (value) => this.#add(value));
+    for (const connection of [...this.#runners, ...this.#clients]) this.#given.add(connection);
   }
 
   /** Those that have begun before the call. */
@@ -164,14 +168,23 @@ export class CallTransactions {
     };
   }
 
-  noteRunner(runner: QueryRunner, { fences, isPreamble }: Statement): void {
+  /** Such a transaction may be a task's, which would read old data under a lock that is kept for the caller's commit too. */
+  hasBegun(enclosure: Enclosure): boolean {
+    return [...this.#runners, ...[...this.#used].map(({ client }) => client)].some(
+      (each) => this.#begun.has(each) && !this.#given.has(each) && enclosures.get(each) === enclosure,
+    );
+  }
+
+  noteRunner(runner: QueryRunner, { fences, begins, isPreamble }: Statement): void {
+    if (begins) this.#begun.add(runner);
     if (isPreamble) return;
     this.#forget(this.#runners, ({ isReleased }) => isReleased);
     this.#runners.add(runner);
     if (fences) this.#fenced.add(runner);
   }
 
-  notePgClient(client: SqlRunner, { fences, isPreamble }: Statement): void {
+  notePgClient(client: SqlRunner, { fences, begins, isPreamble }: Statement): void {
+    if (begins) this.#begun.add(client);
     const transaction = transactionOf(client);
     if (transaction === undefined) return;
     this.#forget(this.#used, ({ hasEnded }) => hasEnded);
@@ -227,7 +240,7 @@ function noteStatement(text: string, note: (call: CallTransactions, statement: S
   for (const call of enclosing) {
     if (call.state !== 'running') continue;
     const fences = call === enclosing.at(-1) && text.includes('INSERT INTO latchkey_fence');
-    note(call, { fences, isPreamble: PREAMBLE.test(text) });
+    note(call, { fences, begins: BEGIN.test(text), isPreamble: PREAMBLE.test(text) });
   }
 }
 
