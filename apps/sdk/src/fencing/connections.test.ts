@@ -138,11 +138,12 @@ describe('with TypeORM', () => {
 
   it.each([
     [0, 'BEGIN, ROLLBACK'],
-    [1, 'BEGIN, SAVEPOINT typeorm_1'],
+    [1, 'BEGIN, SAVEPOINT latchkey_fence'],
   ])('a failed start inside %i transactions rolls back only one of its own', async (depth, commands) => {
     const runner = newRunner();
     if (depth > 0) await runner.startTransaction();
     runner.afterStart = planned;
+    database.script['SAVEPOINT latchkey_fence'] = planned;
     database.script['ROLLBACK'] = () => Promise.reject(new Error('gone'));
     await expect(fencedWrite(runner, FENCE, write)).rejects.toThrow('planned');
     expect(database.commands).toBe(commands);
@@ -169,7 +170,7 @@ describe('with TypeORM', () => {
   it("a savepoint that cannot be rolled back does not end the caller's transaction", async () => {
     const runner = newRunner();
     await runner.startTransaction();
-    database.script['ROLLBACK TO SAVEPOINT typeorm_1'] = planned;
+    database.script['ROLLBACK TO SAVEPOINT latchkey_fence'] = planned;
     await expect(fencedWrite(runner, FENCE, (_sql) => planned())).rejects.toThrow('planned');
     expect([database.states, runner.isTransactionActive]).toEqual([['in progress'], true]);
   });

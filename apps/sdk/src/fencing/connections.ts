@@ -1,5 +1,7 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { originalOf } from './lent-client.js';
+import { noteOpenWrite } from './open-writes.js';
 import type { SqlRunner } from './sql-runner.js';
 import { TransactionEnd } from './transaction-end.js';
 import { terminateTransaction, transactionStatus } from './transaction-state.js';
@@ -64,7 +66,7 @@ type QueryRunner = SqlRunner & {
   rollbackTransaction(): Promise<void>;
   release(): Promise<void>;
 };
-type DataSource = SqlRunner & { createQueryRunner(): QueryRunner };
+type DataSource = SqlRunner & { readonly subscribers: object[]; createQueryRunner(): QueryRunner };
 /** TypeORM 1 renamed `connection` to `dataSource`. */
 type EntityManager = SqlRunner & {
   readonly queryRunner?: QueryRunner;
@@ -147,16 +149,31 @@ function plainConnection(
     client: sql,
     isOwnObject: !isPgClient(sql),
     async begin(isNested) {
-      // In JavaScript, `query` may return or throw without a promise.
-      const send = async (text: string): Promise<unknown> => sql.query(text);
-      if (isNested || (await isOpen())) {
-        await sql.query('SAVEPOINT latchkey_fence');
-        const commit = (): Promise<unknown> => send('RELEASE SAVEPOINT latchkey_fence');
-        return { isInherited: true, commit, rollback: () => send('ROLLBACK TO SAVEPOINT latchkey_fence').then(commit) };
-      }
+      if (isNested || (await isOpen())) return savepoint(sql);
       await sql.query('BEGIN');
-      return { isInherited: false, commit: () => send('COMMIT'), rollback: () => send('ROLLBACK') };
+      return { isInherited: false, commit: () => send(sql, 'COMMIT'), rollback: () => send(sql, 'ROLLBACK') };
     },
+  };
+}
+
+/** In JavaScript, `query` may return or throw without a promise. */
+const send = async (sql: SqlRunner, text: string): Promise<unknown> => sql.query(text);
+
+async function savepoint(sql: SqlRunner): Promise<Transaction> {
+  await sql.query('SAVEPOINT latchkey_fence');
+  const commit = (): Promise<unknown> => send(sql, 'RELEASE SAVEPOINT latchkey_fence');
+  return { isInherited: true, commit, rollback: () => send(sql, 'ROLLBACK TO SAVEPOINT latchkey_fence').then(commit) };
+}
+
+/** Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success. */
+async function runnerSavepoint(runner: QueryRunner): Promise<Transaction> {
+  const { manager } = runner;
+  const inner = await savepoint(runner);
+  const end = noteOpenWrite(originalOf(runner), (manager.dataSource ?? manager.connection).subscribers);
+  return {
+    isInherited: true,
+    commit: () => inner.commit().finally(end),
+    rollback: () => inner.rollback().finally(end),
   };
 }
 
@@ -207,30 +224,29 @@ function typeOrmPool(dataSource: DataSource): Pool {
   };
 }
 
-/** TypeORM must know of the transaction, or `save` would begin and commit one inside it. It nests with savepoints. */
+/** TypeORM must know of the transaction, or `save` would begin and commit one inside it. */
 function typeOrmConnection(runner: QueryRunner, client: SqlRunner): Connection {
   return {
     sql: runner,
     client,
     isOwnObject: false,
     async begin() {
-      const isOutermost = !runner.isTransactionActive;
+      if (runner.isTransactionActive) return runnerSavepoint(runner);
       await runner.startTransaction().catch(async (error: unknown) => {
         // A subscriber can throw after the transaction has begun.
-        if (isOutermost) await runner.rollbackTransaction().catch(() => undefined);
+        await runner.rollbackTransaction().catch(() => undefined);
         throw error;
       });
       const end = async (step: () => Promise<void>): Promise<void> => {
         await step();
         // The callback may have left a savepoint open.
-        if (isOutermost && runner.isTransactionActive) await end(step);
+        if (runner.isTransactionActive) await end(step);
       };
       return {
-        isInherited: !isOutermost,
+        isInherited: false,
         commit: () => end(() => runner.commitTransaction()),
         rollback: () =>
-          end(() => runner.rollbackTransaction()).catch(async (error: unknown) => {
-            if (!isOutermost) throw error;
+          end(() => runner.rollbackTransaction()).catch(async () => {
             // TypeORM can count a savepoint that Postgres lacks, and would return the connection to its pool in a failed transaction.
             await runner.query('ROLLBACK');
             // No public method resets that count. While it stands, `save` on this runner begins no transaction.

@@ -5,6 +5,7 @@ import type { FakeClient, FakePool } from './fake-postgres.js';
 type SourceField = 'connection' | 'dataSource';
 
 export class FakeDataSource {
+  readonly subscribers: object[] = [];
   readonly manager: SqlRunner;
 
   constructor(
