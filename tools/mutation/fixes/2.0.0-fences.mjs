@@ -97,6 +97,42 @@ export const FIXES_2_0_FENCES = [
     },
   },
   {
+    id: 'pool-shows-all-transactions',
+    breaks: "a call that is given a pool shares another caller's lock",
+    file: 'apps/sdk/src/nest/locks/argument-search.ts',
+    find: ' || isPool(argument)',
+    replace: '',
+    tests: ['test/e2e/fencing/locked-contexts.test.ts', '--testNamePattern=from a pg pool'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'keeps its lock until the commit',
+    },
+  },
+  {
+    id: 'detached-task-inherits-transaction',
+    breaks: "a detached task shares the lock through a library's context",
+    file: 'apps/sdk/src/nest/locks/transactions.ts',
+    find: 'whereDetached(() => transactionIn(source))',
+    replace: 'undefined',
+    tests: ['test/e2e/fencing/locked-contexts.test.ts', '--testNamePattern=of pg a detached task waits'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'keeps its lock until the commit',
+    },
+  },
+  {
+    id: 'commit-ignores-open-write',
+    breaks: 'a transaction commits half of a fenced write',
+    file: 'apps/sdk/src/fencing/open-writes.ts',
+    find: 'writes.add(write)',
+    replace: 'writes',
+    tests: ['test/e2e/fencing/locked-contexts.test.ts', '--testNamePattern=does so without'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'turned its commit into the release',
+    },
+  },
+  {
     id: 'locked-writes-after-rollback',
     breaks: "a method that outlasts maxHoldMs writes outside its caller's transaction",
     file: 'apps/sdk/src/nest/locks/transactions.ts',

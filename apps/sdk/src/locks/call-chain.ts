@@ -18,6 +18,8 @@ export function chainStore<Value>(): AsyncLocalStorage<Value | undefined> {
 /** All clients share it, because each `AsyncLocalStorage` adds to the cost of every promise. */
 const frames = chainStore<readonly Frame[]>();
 
+const detachedFrom = chainStore<ReturnType<typeof AsyncLocalStorage.snapshot>>();
+
 /** The calls whose async context the caller has, outermost first. */
 export const enclosingFrames = (): readonly Readonly<Frame>[] => frames.getStore() ?? [];
 
@@ -62,5 +64,9 @@ export function callFunction<Result>(
  */
 export function detached<Result>(task: () => Result): Result {
   const store = stores.find((each) => each.getStore() !== undefined);
-  return store === undefined ? task() : store.run(undefined, detached<Result>, task);
+  if (store !== undefined) return store.run(undefined, detached<Result>, task);
+  return detachedFrom.run(AsyncLocalStorage.snapshot(), task);
 }
+
+/** Calls `look` in the contexts of other libraries, as the calling task has inherited them. Undefined unless that task is detached. */
+export const whereDetached = <Result>(look: () => Result): Result | undefined => detachedFrom.getStore()?.(look);

@@ -45,7 +45,7 @@ export async function runOutlasting(
   );
   // An unrelated task can inherit a context, and would read old data under a shared lock.
   const { inherited } = transactions;
-  const sure = [...transactions.visible, ...(outer ? [outer] : [])];
+  const sure = [...transactions.sharing(names), ...(outer ? [outer] : [])];
   const shared = holders.length > 0 ? [] : [...new Set([...sure, ...(call.isReentrant ? inherited : [])])];
   const turns = Promise.all(shared.map((enclosure) => enclosure.turns.take(names)));
   // Without its turn, the call waits for the lock like any other, and gets the usual error.
@@ -60,6 +60,7 @@ export async function runOutlasting(
     const outlast: Outlast = async (lock, method) => {
       const frame = enclosingFrames().at(-1);
       const hasReentered = holders.some(({ entry }) => entry === frame?.entry);
+      if (frame?.entry) transactions.hold = { names, entry: frame.entry };
       const outcome = transactions.during(method);
       const [{ status }] = await Promise.allSettled([outcome]);
       const entry = frame?.entry;

@@ -6,3 +6,9 @@ export function isTransactionSource(provider: object): provider is TransactionSo
   const prototype: object = Object.getPrototypeOf(provider) ?? {};
   return ['createQueryRunner', 'isTransactionActive'].some((name) => name in prototype);
 }
+
+/** What the source gives in the present async context. That of a `DataSource` need not be in a transaction. */
+export function transactionIn(source: TransactionSource): object | undefined {
+  if (source.isTransactionActive === undefined) return Object(source.manager);
+  return source.isTransactionActive() ? Object(source.tx) : undefined;
+}

@@ -4,12 +4,13 @@ import { hasTransaction, isPgClient } from '../../fencing/connections.js';
 import { originalOf } from '../../fencing/lent-client.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
 import { failTransaction } from '../../fencing/transaction-state.js';
-import { chainStore, enclosingFrames } from '../../locks/call-chain.js';
+import { chainStore, enclosingFrames, whereDetached } from '../../locks/call-chain.js';
+import type { HeldEntry } from '../../locks/held-entry.js';
 import { hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
 import { Enclosure } from './enclosure.js';
 import { BEGIN, inheritedClient, possibleTransactions, transactionOf, type PgTransaction } from './pg-transactions.js';
-import type { TransactionSource } from './transaction-source.js';
+import { transactionIn, type TransactionSource } from './transaction-source.js';
 
 type DataSource = { readonly subscribers: object[]; readonly manager?: unknown };
 /** TypeORM 1 renamed `connection` to `dataSource`. */
@@ -66,23 +67,36 @@ export class CallTransactions {
   readonly #fenced = new Set<QueryRunner | PgTransaction>();
   state: 'waiting' | 'running' | 'ended' = 'waiting';
   readonly possible: readonly PgTransaction[] = possibleTransactions();
+  /** Its lock, which may be kept after the method. */
+  hold: { readonly names: readonly string[]; readonly entry: HeldEntry } | undefined;
   #runningSinceMs = Infinity;
+  /** The connections and opaque transactions in its arguments. */
+  readonly #passed: ReadonlySet<object>;
   /** Why the method, which still runs, may send no more statements. */
   refusal: { readonly error: unknown } | undefined;
 
   constructor(sources: readonly TransactionSource[], args: readonly unknown[]) {
-    for (const source of sources) ignoringErrors(() => this.#addSource(source));
     for (const argument of args) search(argument, (value) => this.#add(value));
-    for (const connection of [...this.#runners, ...this.#clients]) this.#given.add(connection);
+    this.#passed = new Set([...this.#runners, ...this.#clients, ...this.#opaque]);
+    for (const source of sources) ignoringErrors(() => this.#addSource(source));
   }
 
-  /** Those that have begun before the call. */
-  get visible(): readonly Enclosure[] {
+  /**
+   * Those that have begun before the call, and whose locks it may share. A task of the method that took the lock inherits
+   * that method's transaction from a library's context, but may write elsewhere.
+   */
+  sharing(names: readonly string[]): readonly Enclosure[] {
+    const isTask = calls.getStore()?.some(({ held }) => held.some((name) => names.includes(name))) === true;
+    const isOwn = (each: object): boolean => !isTask || this.#passed.has(each);
     return [
-      ...[...this.#runners].filter(isActive).map(enclosureOfRunner),
-      ...[...this.#clients].filter(mayBeOpen).map(enclosureOfClient),
-      ...[...this.#opaque].map(enclosureOfOpaque),
+      ...[...this.#runners].filter(isOwn).filter(isActive).map(enclosureOfRunner),
+      ...[...this.#clients].filter(isOwn).filter(mayBeOpen).map(enclosureOfClient),
+      ...[...this.#opaque].filter(isOwn).map(enclosureOfOpaque),
     ];
+  }
+
+  get held(): readonly string[] {
+    return this.hold?.entry.isReleased === false ? this.hold.names : [];
   }
 
   /** That of a `pg` client which has sent BEGIN in the caller's async context. */
@@ -103,7 +117,9 @@ export class CallTransactions {
 
   /** Encloses the wait for the lock, the record of its fence, and the method. */
   async around<Result>(call: () => Promise<Result>): Promise<Result> {
-    const enclosing = (calls.getStore() ?? []).filter(({ state, refusal }) => state === 'running' || refusal);
+    const enclosing = (calls.getStore() ?? []).filter(
+      ({ state, held, refusal }) => state === 'running' || held.length > 0 || refusal,
+    );
     try {
       return await calls.run([...enclosing, this], call);
     } catch (error) {
@@ -171,7 +187,7 @@ export class CallTransactions {
   /** Such a transaction may be a task's, which would read old data under a lock that is kept for the caller's commit too. */
   hasBegun(enclosure: Enclosure): boolean {
     return [...this.#runners, ...[...this.#used].map(({ client }) => client)].some(
-      (each) => this.#begun.has(each) && !this.#given.has(each) && enclosures.get(each) === enclosure,
+      (each) => this.#begun.has(each) && !this.#passed.has(each) && enclosures.get(each) === enclosure,
     );
   }
 
@@ -199,10 +215,12 @@ export class CallTransactions {
   }
 
   #addSource(source: TransactionSource): void {
-    if (source.isTransactionActive === undefined) {
-      subscribeTo(Object(source));
-      this.#add(source.manager);
-    } else if (source.isTransactionActive() && !this.#add(source.tx)) this.#opaque.add(identityOf(Object(source.tx)));
+    const isDataSource = source.isTransactionActive === undefined;
+    if (isDataSource) subscribeTo(Object(source));
+    const transaction = transactionIn(source);
+    // `detached` cannot leave a library's context.
+    if (transaction === whereDetached(() => transactionIn(source)) || transaction === undefined) return;
+    if (!this.#add(transaction) && !isDataSource) this.#opaque.add(identityOf(transaction));
   }
 
   /** Returns whether the value is a connection of TypeORM or `pg`. */
