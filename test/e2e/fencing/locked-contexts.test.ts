@@ -13,6 +13,7 @@ import {
   database,
   dataSource,
   deposit,
+  eightTimes,
   inPg,
   inTypeOrm,
   pool,
@@ -53,6 +54,26 @@ it.each([
   await Promise.all([first, accounts.run(argument(), () => deposit(pool))]);
   expect(await balance()).toBe(2);
 });
+
+it.each([inPg, inTypeOrm])(
+  "shares no lock if an argument leads to other callers' transactions too (%#)",
+  async (inTransaction) => {
+    const { accounts } = await start();
+    const batch: SqlRunner[] = [];
+    const begun = new Gate();
+    const all = eightTimes(() =>
+      inTransaction(async (sql) => {
+        batch.push(sql);
+        await begun.pass();
+        await accounts.run({ sql, batch }, () => deposit(sql));
+      }),
+    );
+    await begun.reachedBy(8);
+    begun.open();
+    await all;
+    expect(await balance()).toBe(8);
+  },
+);
 
 describe.each(Object.entries({ pg: inPg, TypeORM: inTypeOrm }))(
   'in the context of a transaction of %s',
@@ -136,7 +157,45 @@ describe('a fenced write that the transaction of TypeORM does not await', () => 
     expect(outcome).toEqual([undefined, 1, ['first', 'second', 'unrelated']]);
   });
 
-  it('makes the commit fail otherwise', async () => {
+  it('has its own transaction if it is detached, although the DataSource shows that of the context', async () => {
+    // As typeorm-transactional does.
+    const { manager } = dataSource;
+    Object.defineProperty(dataSource, 'manager', { get: () => ambient.getStore() ?? manager });
+    const audit = (await start(Audit)).app.get(Audit);
+    const outcome = await commitDuring((_sql, between) => detached(() => audit.record(between)));
+    expect(outcome).toEqual([undefined, 1, ['first', 'second', 'unrelated']]);
+  });
+
+  it.each([
+    [true, expect.stringContaining('has undone other statements'), 0],
+    [false, undefined, 1],
+  ])(
+    "makes the commit fail if its rollback undoes the caller's statements (%s)",
+    async (isBeside, message, expected) => {
+      const halfDone = new Gate();
+      const [caller] = await Promise.allSettled([
+        inTypeOrm(async (sql) => {
+          if (!isBeside) await deposit(sql);
+          const failing = fencedWrite(sql, fence(1), (same) =>
+            insert(same, 'first')
+              .then(halfDone.pass)
+              .then(() => Promise.reject(new Error('planned'))),
+          );
+          await halfDone.reachedBy(1);
+          if (isBeside) await deposit(sql);
+          halfDone.open();
+          await expect(failing).rejects.toThrow('planned');
+        }),
+      ]);
+      expect([Object(caller).reason?.message, await balance(), await database.notes()]).toEqual([
+        message,
+        expected,
+        [],
+      ]);
+    },
+  );
+
+  it('makes the commit fail while it runs', async () => {
     const audit = (await start(TransactionHost, Audit)).app.get(Audit);
     const outcome = await commitDuring((_sql, between) => audit.record(between));
     expect(outcome).toEqual([expect.stringContaining('Await the write'), 0, ['unrelated']]);

@@ -1,7 +1,8 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
+import { whereDetached } from '../locks/call-chain.js';
 import { originalOf } from './lent-client.js';
-import { noteOpenWrite } from './open-writes.js';
+import { noteSavepoint } from './open-writes.js';
 import type { SqlRunner } from './sql-runner.js';
 import { TransactionEnd } from './transaction-end.js';
 import { terminateTransaction, transactionStatus } from './transaction-state.js';
@@ -80,7 +81,9 @@ export function connectionSource(sql: SqlRunner): Pool | Connection {
   const manager = entityManagerOf(sql);
   if (manager === null) return plainConnection(sql);
   const { queryRunner } = manager;
-  if (queryRunner === undefined) return typeOrmPool(manager.dataSource ?? manager.connection);
+  // Under typeorm-transactional, a detached task would join the transaction of its starter.
+  const isStarters = hasMethod(sql, 'createQueryRunner') && manager === whereDetached(() => entityManagerOf(sql));
+  if (queryRunner === undefined || isStarters) return typeOrmPool(manager.dataSource ?? manager.connection);
   return typeOrmConnection(queryRunner, sql === queryRunner ? sql : manager);
 }
 
@@ -168,12 +171,16 @@ async function savepoint(sql: SqlRunner): Promise<Transaction> {
 /** Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success. */
 async function runnerSavepoint(runner: QueryRunner): Promise<Transaction> {
   const { manager } = runner;
-  const inner = await savepoint(runner);
-  const end = noteOpenWrite(originalOf(runner), (manager.dataSource ?? manager.connection).subscribers);
+  const end = noteSavepoint(originalOf(runner), (manager.dataSource ?? manager.connection).subscribers);
+  const inner = await savepoint(runner).catch((error: unknown) => {
+    end(false);
+    throw error;
+  });
   return {
     isInherited: true,
-    commit: () => inner.commit().finally(end),
-    rollback: () => inner.rollback().finally(end),
+    // A rollback follows if it fails.
+    commit: () => inner.commit().then(() => end(false)),
+    rollback: () => inner.rollback().finally(() => end(true)),
   };
 }
 

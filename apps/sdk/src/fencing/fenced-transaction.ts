@@ -8,6 +8,7 @@ import { connectionSource, unknownObject } from './connections.js';
 import { checkAgain, raiseFence, type Fence } from './fence-check.js';
 import { duringLoan, lend, newLoan } from './lent-client.js';
 import { enclosingConnection, inFrame, openFrames, take, type Taken } from './nesting.js';
+import { asWrite } from './open-writes.js';
 import { limitingWait, type PoolWait } from './pool-wait.js';
 import type { SqlRunner } from './sql-runner.js';
 import {
@@ -38,7 +39,10 @@ type OpenTransaction = {
   rollback(): Promise<void>;
 };
 
-export async function runFenced<Result>(
+export const runFenced = <Result>(sql: SqlRunner, fence: Fence, write: Write<Result>, scope: Scope): Promise<Result> =>
+  asWrite(() => runTransaction(sql, fence, write, scope));
+
+async function runTransaction<Result>(
   sql: SqlRunner,
   fence: Fence,
   write: Write<Result>,

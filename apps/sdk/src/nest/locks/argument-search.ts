@@ -22,6 +22,17 @@ export function search(argument: unknown, take: (value: unknown) => boolean): vo
     });
 }
 
+/** Several transactions on one database may be those of other callers, as in a batch. The method's statements will show its own. */
+export function dropRivals<Found>(
+  found: Set<Found>,
+  isOpen: (each: Found) => boolean,
+  databaseOf: (each: Found) => unknown,
+): void {
+  if (found.size < 2) return;
+  for (const rivals of Map.groupBy([...found].filter(isOpen), databaseOf).values())
+    if (rivals.length > 1) for (const rival of rivals) found.delete(rival);
+}
+
 const isCollection = (value: unknown): value is { values(): Iterable<unknown> } =>
   Array.isArray(value) || types.isMap(value) || types.isSet(value);
 

@@ -6,7 +6,7 @@ import type { SqlRunner } from '../../fencing/sql-runner.js';
 import { failTransaction } from '../../fencing/transaction-state.js';
 import { chainStore, enclosingFrames, whereDetached } from '../../locks/call-chain.js';
 import type { HeldEntry } from '../../locks/held-entry.js';
-import { hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
+import { dropRivals, hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
 import { Enclosure } from './enclosure.js';
 import { BEGIN, inheritedClient, possibleTransactions, transactionOf, type PgTransaction } from './pg-transactions.js';
@@ -77,6 +77,8 @@ export class CallTransactions {
 
   constructor(sources: readonly TransactionSource[], args: readonly unknown[]) {
     for (const argument of args) search(argument, (value) => this.#add(value));
+    dropRivals(this.#runners, isActive, dataSourceOf);
+    dropRivals(this.#clients, mayBeOpen, databaseOf);
     this.#passed = new Set([...this.#runners, ...this.#clients, ...this.#opaque]);
     for (const source of sources) ignoringErrors(() => this.#addSource(source));
   }
@@ -91,7 +93,8 @@ export class CallTransactions {
     return [
       ...[...this.#runners].filter(isOwn).filter(isActive).map(enclosureOfRunner),
       ...[...this.#clients].filter(isOwn).filter(mayBeOpen).map(enclosureOfClient),
-      ...[...this.#opaque].filter(isOwn).map(enclosureOfOpaque),
+      // They do not tell their databases.
+      ...(this.#opaque.size > 1 ? [] : [...this.#opaque]).filter(isOwn).map(enclosureOfOpaque),
     ];
   }
 
@@ -245,6 +248,8 @@ export class CallTransactions {
 }
 
 const dataSourceOf = (runner: QueryRunner): DataSource => runner.dataSource ?? runner.connection;
+const databaseOf = (client: SqlRunner): string =>
+  ['host', 'port', 'database'].map((key) => Reflect.get(client, key)).join();
 const isActive = (runner: QueryRunner): boolean => runner.isTransactionActive && !runner.isReleased;
 const mayBeOpen = (client: SqlRunner): boolean => Object(client).getTransactionStatus?.() !== 'I';
 
