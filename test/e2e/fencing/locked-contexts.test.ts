@@ -2,7 +2,7 @@
 // A `@Locked` call that can reach a transaction which is not its own: through a pool, or through a library's async context.
 import { DataSource, type EntityManager } from 'typeorm';
 import { describe, expect, it } from 'vitest';
-import { detached, fencedWrite, type SqlRunner } from '@latchkey/sdk';
+import { detached, fencedWrite, Latchkey, type SqlRunner } from '@latchkey/sdk';
 import { currentLock, Locked } from '../../../apps/sdk/src/nest/index.js';
 import { Gate } from '../../../apps/sdk/src/nest/test-support/replicas.js';
 import { fence, insert } from './fence-database.js';
@@ -122,6 +122,35 @@ describe.each(Object.entries({ pg: inPg, TypeORM: inTypeOrm }))(
   },
 );
 
+it('refuses a detached call in the context of a transaction whose end cannot be seen', async () => {
+  const prisma = { $executeRaw: String };
+  const { accounts } = await start(TransactionHost);
+  const call = ambient.run(Object(prisma), detached<Promise<unknown>>, () => accounts.run(null, async () => undefined));
+  await expect(call).rejects.toThrow('must roll back');
+});
+
+it("shares a lock in a detached task's transaction if the library does not use AsyncLocalStorage", async () => {
+  let active: SqlRunner | undefined;
+  class Host {
+    get tx(): SqlRunner | undefined {
+      return active;
+    }
+
+    isTransactionActive(): boolean {
+      return active !== undefined;
+    }
+  }
+  const { accounts } = await start(Host);
+  await detached(() =>
+    inTypeOrm(async (sql) => {
+      active = sql;
+      await accounts.brief(() => deposit(sql));
+      await accounts.brief(() => deposit(sql));
+    }),
+  );
+  expect(await balance()).toBe(2);
+});
+
 describe('a fenced write that the transaction of TypeORM does not await', () => {
   class Audit {
     @Locked('audit', { fence: DataSource }) record(between: () => Promise<void>): Promise<unknown> {
@@ -194,6 +223,20 @@ describe('a fenced write that the transaction of TypeORM does not await', () => 
       ]);
     },
   );
+
+  it('lets the caller commit after a write whose lock has ended', async () => {
+    const lock = await (await start()).app.get(Latchkey).lock('audit').acquire();
+    const halfDone = new Gate();
+    await inTypeOrm(async (sql) => {
+      const ending = fencedWrite(sql, fence(lock.fencingToken), (same) => insert(same, 'first').then(halfDone.pass));
+      await halfDone.reachedBy(1);
+      await lock.release();
+      halfDone.open();
+      await expect(ending).rejects.toThrow('audit');
+      await deposit(sql);
+    });
+    expect([await balance(), await database.notes()]).toEqual([1, []]);
+  });
 
   it('makes the commit fail while it runs', async () => {
     const audit = (await start(TransactionHost, Audit)).app.get(Audit);

@@ -205,6 +205,24 @@ it("keeps a task's lock for its own decorator, whose transaction cannot be seen"
   expect(held).toBe(1);
 });
 
+it('keeps the lock of a recursive call for the outer decorator, whose unseen transaction it may have joined', async () => {
+  const Unseen: MethodDecorator = (_target, _key, descriptor: PropertyDescriptor) => {
+    const method = descriptor.value;
+    descriptor.value = function (...args: unknown[]): unknown {
+      return method.apply(this, args);
+    };
+  };
+  class Tree {
+    @Unseen @Locked((name: string) => name) async visit(_name: string, work: () => unknown): Promise<unknown> {
+      return work();
+    }
+  }
+  const { app, holders } = await start(Tree);
+  const tree = app.get(Tree);
+  expect(await tree.visit('root', () => tree.visit('account', String).then(holders))).toBe(1);
+  expect(await holders()).toBe(0);
+});
+
 it("refuses a task's transaction whose end cannot be seen", async () => {
   const { accounts } = await start();
   const session = { inTransaction: () => true, commitTransaction: String };

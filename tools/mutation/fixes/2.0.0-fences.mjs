@@ -88,8 +88,8 @@ export const FIXES_2_0_FENCES = [
     id: 'task-shares-kept-lock',
     breaks: "a method's task reads in its own transaction before the caller's commit",
     file: 'apps/sdk/src/nest/locks/outlast.ts',
-    find: 'isShared: !transactions.hasBegun(enclosure),',
-    replace: 'isShared: true,',
+    find: '!transactions.hasBegun(enclosure)',
+    replace: 'true',
     tests: ['test/e2e/fencing/locked-tasks.test.ts', '--testNamePattern=of pg fails, and names the step'],
     undoes: {
       release: '2.0.0',
@@ -112,8 +112,8 @@ export const FIXES_2_0_FENCES = [
     id: 'detached-task-inherits-transaction',
     breaks: "a detached task shares the lock through a library's context",
     file: 'apps/sdk/src/nest/locks/transactions.ts',
-    find: 'whereDetached(() => transactionIn(source))',
-    replace: 'undefined',
+    find: 'isStartersTransaction(transaction)',
+    replace: 'false',
     tests: ['test/e2e/fencing/locked-contexts.test.ts', '--testNamePattern=of pg a detached task waits'],
     undoes: {
       release: '2.0.0',

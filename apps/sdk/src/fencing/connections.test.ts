@@ -128,6 +128,15 @@ describe('with TypeORM', () => {
     expect(await given(repositoryOf(runner.manager))).toBe(runner.manager);
   });
 
+  it("an application's mock of an open transaction needs no subscribers, and no manager on its runner", async () => {
+    const runner = newRunner();
+    await runner.startTransaction();
+    const queryRunner = { isTransactionActive: true, query: runner.query.bind(runner) };
+    const manager = { ...queryRunner, queryRunner, getRepository: String, dataSource: { createQueryRunner: String } };
+    await fencedWrite(manager, FENCE, write);
+    expect(database.commands).toContain('WRITE, RELEASE SAVEPOINT');
+  });
+
   it('a driver may lack access to its client', async () => {
     const dataSource = new FakeDataSource(pool);
     const runner = Object.assign(dataSource.createQueryRunner(), { connect: undefined });

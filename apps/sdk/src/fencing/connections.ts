@@ -1,6 +1,6 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { whereDetached } from '../locks/call-chain.js';
+import { isStartersTransaction } from '../locks/call-chain.js';
 import { originalOf } from './lent-client.js';
 import { noteSavepoint } from './open-writes.js';
 import type { SqlRunner } from './sql-runner.js';
@@ -67,7 +67,7 @@ type QueryRunner = SqlRunner & {
   rollbackTransaction(): Promise<void>;
   release(): Promise<void>;
 };
-type DataSource = SqlRunner & { readonly subscribers: object[]; createQueryRunner(): QueryRunner };
+type DataSource = SqlRunner & { readonly subscribers?: object[]; createQueryRunner(): QueryRunner };
 /** TypeORM 1 renamed `connection` to `dataSource`. */
 type EntityManager = SqlRunner & {
   readonly queryRunner?: QueryRunner;
@@ -81,10 +81,11 @@ export function connectionSource(sql: SqlRunner): Pool | Connection {
   const manager = entityManagerOf(sql);
   if (manager === null) return plainConnection(sql);
   const { queryRunner } = manager;
+  const dataSource = manager.dataSource ?? manager.connection;
   // Under typeorm-transactional, a detached task would join the transaction of its starter.
-  const isStarters = hasMethod(sql, 'createQueryRunner') && manager === whereDetached(() => entityManagerOf(sql));
-  if (queryRunner === undefined || isStarters) return typeOrmPool(manager.dataSource ?? manager.connection);
-  return typeOrmConnection(queryRunner, sql === queryRunner ? sql : manager);
+  const isStarters = hasMethod(sql, 'createQueryRunner') && isStartersTransaction(manager);
+  if (queryRunner === undefined || isStarters) return typeOrmPool(dataSource);
+  return typeOrmConnection(queryRunner, sql === queryRunner ? sql : manager, dataSource);
 }
 
 /** Whether it is a `pg` pool, a TypeORM `DataSource`, or something else of these libraries that can begin a transaction. */
@@ -169,9 +170,8 @@ async function savepoint(sql: SqlRunner): Promise<Transaction> {
 }
 
 /** Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success. */
-async function runnerSavepoint(runner: QueryRunner): Promise<Transaction> {
-  const { manager } = runner;
-  const end = noteSavepoint(originalOf(runner), (manager.dataSource ?? manager.connection).subscribers);
+async function runnerSavepoint(runner: QueryRunner, { subscribers = [] }: DataSource): Promise<Transaction> {
+  const end = noteSavepoint(originalOf(runner), subscribers);
   const inner = await savepoint(runner).catch((error: unknown) => {
     end(false);
     throw error;
@@ -225,20 +225,23 @@ function typeOrmPool(dataSource: DataSource): Pool {
         await runner.release();
         throw error;
       }
-      const connection: Pooled = { ...typeOrmConnection(runner, runner.manager), release: () => runner.release() };
+      const connection: Pooled = {
+        ...typeOrmConnection(runner, runner.manager, dataSource),
+        release: () => runner.release(),
+      };
       return watched(connection, () => runner.connect?.(), dataSource);
     },
   };
 }
 
 /** TypeORM must know of the transaction, or `save` would begin and commit one inside it. */
-function typeOrmConnection(runner: QueryRunner, client: SqlRunner): Connection {
+function typeOrmConnection(runner: QueryRunner, client: SqlRunner, dataSource: DataSource): Connection {
   return {
     sql: runner,
     client,
     isOwnObject: false,
     async begin() {
-      if (runner.isTransactionActive) return runnerSavepoint(runner);
+      if (runner.isTransactionActive) return runnerSavepoint(runner, dataSource);
       await runner.startTransaction().catch(async (error: unknown) => {
         // A subscriber can throw after the transaction has begun.
         await runner.rollbackTransaction().catch(() => undefined);

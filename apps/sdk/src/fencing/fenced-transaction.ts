@@ -1,4 +1,5 @@
 // The path of `fencedWrite`: take a connection, begin, check the fence, call, commit.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { hasCode, InvalidArgumentError } from '../errors/latchkey-error.js';
 import { refuseLazy } from '../waiting/lazy-results.js';
 import type { TokenHold } from './token-holds.js';
@@ -107,7 +108,8 @@ async function callOnOwn<Result>(
 ): Promise<Result> {
   if (ended === undefined) return write(connection.client);
   let failing: Promise<void> | undefined;
-  const fail = (): void => void (failing = failTransaction(connection.sql));
+  // Bound, so that its statement counts as this call's own.
+  const fail = AsyncLocalStorage.bind((): void => void (failing = failTransaction(connection.sql)));
   listenForAbort(ended, fail);
   try {
     return await write(connection.client);

@@ -18,7 +18,12 @@ export function chainStore<Value>(): AsyncLocalStorage<Value | undefined> {
 /** All clients share it, because each `AsyncLocalStorage` adds to the cost of every promise. */
 const frames = chainStore<readonly Frame[]>();
 
-const detachedFrom = chainStore<ReturnType<typeof AsyncLocalStorage.snapshot>>();
+/** `detached` cannot leave the contexts of other libraries, so it records the transactions that its task inherits there. */
+const inherited = chainStore<WeakSet<object>>();
+export const TRANSACTION_READERS: Set<() => readonly object[]> = new Set();
+
+/** Whether the caller is a detached task, and this is the transaction of its starter. */
+export const isStartersTransaction = (transaction: object): boolean => inherited.getStore()?.has(transaction) === true;
 
 /** The calls whose async context the caller has, outermost first. */
 export const enclosingFrames = (): readonly Readonly<Frame>[] => frames.getStore() ?? [];
@@ -65,8 +70,5 @@ export function callFunction<Result>(
 export function detached<Result>(task: () => Result): Result {
   const store = stores.find((each) => each.getStore() !== undefined);
   if (store !== undefined) return store.run(undefined, detached<Result>, task);
-  return detachedFrom.run(AsyncLocalStorage.snapshot(), task);
+  return inherited.run(new WeakSet([...TRANSACTION_READERS].flatMap((read) => read())), task);
 }
-
-/** Calls `look` in the contexts of other libraries, as the calling task has inherited them. Undefined unless that task is detached. */
-export const whereDetached = <Result>(look: () => Result): Result | undefined => detachedFrom.getStore()?.(look);

@@ -5,7 +5,7 @@ import type { FakeClient, FakePool } from './fake-postgres.js';
 type SourceField = 'connection' | 'dataSource';
 
 export class FakeDataSource {
-  readonly subscribers: object[] = [];
+  readonly subscribers: { beforeQuery(event: { queryRunner: object; query: string }): void }[] = [];
   readonly manager: SqlRunner;
 
   constructor(
@@ -41,7 +41,7 @@ export class FakeQueryRunner {
   private readonly client: Promise<FakeClient>;
   private transactionDepth = 0;
 
-  constructor(dataSource: FakeDataSource) {
+  constructor(readonly dataSource: FakeDataSource) {
     this.manager = dataSource.createManager(this);
     this.client = dataSource.pool.connect();
   }
@@ -51,6 +51,7 @@ export class FakeQueryRunner {
   }
 
   async query(text: string, values?: unknown[]): Promise<unknown> {
+    for (const subscriber of this.dataSource.subscribers) subscriber.beforeQuery({ queryRunner: this, query: text });
     return Object(await (await this.client).query(text, values)).rows;
   }
 

@@ -8,7 +8,7 @@ import { withoutGrantCommands } from '../../jobs/grant-commands.js';
 import { ChangeHandler } from '../config/change-handler.js';
 import { getLiveConfigToken } from '../config/live-config.decorator.js';
 import { cronTasks } from '../cron/cron-tasks.js';
-import { isTransactionSource } from '../locks/transaction-source.js';
+import { isTransactionSource, showToDetached } from '../locks/transaction-source.js';
 import { logFailure } from '../logging.js';
 import { bindRuntime, checkDecorators } from '../method-wrapper.js';
 import { partitionTasks } from '../partitions/partition-tasks.js';
@@ -69,6 +69,7 @@ export class LatchkeyExplorer {
         checkDecorators(instance, runtime);
       }
       runtime.transactionSources = [...instances.keys()].filter(isTransactionSource);
+      showToDetached(runtime.transactionSources);
       const declarations = declarationsOf(instances, this.scanner);
       watchForUndiscovered(this.modules, this.scanner, declarations);
       const jobs = new Map([...cronTasks(runtime, declarations), ...partitionTasks(runtime, declarations)]);

@@ -47,7 +47,8 @@ export function ignoringErrors(look: () => unknown): void {
 
 /** A `pg` pool, or TypeORM's `DataSource` or driver. Their fields lead to the transactions of all other callers. */
 const isPool = (value: object): boolean =>
-  hasMethod(value, 'createQueryRunner') || (hasMethod(value, 'connect') && 'totalCount' in value);
+  (hasMethod(value, 'createQueryRunner') && 'options' in value) ||
+  (hasMethod(value, 'connect') && 'totalCount' in value);
 
 /** The fields of an options object, a request or a context. Getters are not read, because those of an entity may run queries. */
 function fieldsOf(argument: unknown): readonly unknown[] {

@@ -24,7 +24,7 @@ import { justUsed, noteGranted, noteWait } from './crowded-pools.js';
 import { isHoldingLock } from './current-lock.js';
 import { declareLocks } from './declared-locks.js';
 import { compileName } from './name-template.js';
-import { insideOuterCalls, outerEnclosure, outlastDecorators } from './outer-calls.js';
+import { insideOuterCalls, outerEnclosures, outlastDecorators } from './outer-calls.js';
 import { runOutlasting, type Outlast } from './outlast.js';
 import { hookPg } from './pg-hooks.js';
 import { asRunning, joiningOverride, type LockedCall } from './super-calls.js';
@@ -143,8 +143,8 @@ function lockMethod(locked: Method, declared: Declared): void {
     };
     const list = [names].flat();
     const transactions = new CallTransactions(runtime.transactionSources, args);
-    const outer = outerEnclosure(wrapper);
-    const possible = outer || transactions.isShown ? transactions.possible : justUsed(transactions.possible);
+    const outer = outerEnclosures(wrapper);
+    const possible = outer.own || transactions.isShown ? transactions.possible : justUsed(transactions.possible);
     const database = fenceOf(runtime, options, label);
     // A second connection would wait for the caller's rows, or for a pool that the waiting callers have emptied.
     const fence = database && (transactions.runnerOf(database) ?? database);

@@ -10,22 +10,40 @@ import { Enclosure } from './enclosure.js';
 /** On a method: one object for each of its `@Locked`. Nest's convention makes other decorators copy it. */
 const METHOD_LOCKS = 'latchkey:methodLocks';
 
-type OuterCall = { readonly locks: readonly object[]; readonly enclosure: Enclosure };
+type OuterCall = {
+  readonly locks: readonly object[];
+  /** The locks whose methods the caller is in. */
+  readonly entered: readonly object[];
+  readonly enclosure: Enclosure;
+};
 
 const outerCalls = chainStore<readonly OuterCall[]>();
 
 const locksOf = (method: object): readonly object[] => Reflect.getMetadata(METHOD_LOCKS, method) ?? [];
 
-/** The decorators and interceptors around this call of the method that `wrapper` locks. */
-export function outerEnclosure(wrapper: object): Enclosure | undefined {
-  return outerCalls.getStore()?.find(({ locks, enclosure }) => enclosure.isOpen && locks.includes(wrapper))?.enclosure;
+export type Outer = {
+  /** The decorators and interceptors around this call. */
+  readonly own: Enclosure | undefined;
+  /** Those around earlier calls of the method, inside which this one is made. */
+  readonly recursive: readonly Enclosure[];
+};
+
+/** @param wrapper locks the method */
+export function outerEnclosures(wrapper: object): Outer {
+  const calls =
+    outerCalls.getStore()?.filter(({ locks, enclosure }) => enclosure.isOpen && locks.includes(wrapper)) ?? [];
+  return {
+    own: calls.find(({ entered }) => !entered.includes(wrapper))?.enclosure,
+    recursive: calls.filter(({ entered }) => entered.includes(wrapper)).map(({ enclosure }) => enclosure),
+  };
 }
 
 /** Runs the method that `wrapper` locks. If it or its task calls it again, that call may have a transaction of its own. */
 export function insideOuterCalls<Result>(wrapper: object, method: () => Result): Result {
   const calls = outerCalls
     .getStore()
-    ?.map(({ locks, enclosure }) => ({ locks: locks.filter((each) => each !== wrapper), enclosure }));
+    ?.filter(({ enclosure }) => enclosure.isOpen)
+    .map(({ locks, entered, enclosure }) => ({ locks, entered: [...new Set([...entered, wrapper])], enclosure }));
   return calls === undefined ? method() : outerCalls.run(calls, method);
 }
 
@@ -35,7 +53,7 @@ function enclose<Result>(locks: readonly object[], call: () => Result): Result |
   const open = outerCalls.getStore()?.filter((each) => each.enclosure.isOpen) ?? [];
   let result: Result | undefined;
   try {
-    result = outerCalls.run([...open, { locks, enclosure }], call);
+    result = outerCalls.run([...open, { locks, entered: [], enclosure }], call);
   } finally {
     if (!isThenable(result)) void enclosure.end();
   }

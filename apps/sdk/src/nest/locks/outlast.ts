@@ -6,7 +6,8 @@ import { namesOf } from '../../locks/entry-request.js';
 import { afterRun } from '../../locks/interrupted-run.js';
 import type { Lock } from '../../locks/lock.js';
 import { TIMED_OUT, untilAborted, withTimeout } from '../../waiting/races.js';
-import { MAX_TIMER_MS, type Enclosure } from './enclosure.js';
+import { MAX_TIMER_MS } from './enclosure.js';
+import type { Outer } from './outer-calls.js';
 import type { CallTransactions } from './transactions.js';
 
 /** How many of a transaction's other locks a call reports, so that the cluster can detect a deadlock. */
@@ -23,8 +24,7 @@ type Call = {
   readonly waitMs: number;
   readonly isReentrant: boolean;
   readonly transactions: CallTransactions;
-  /** The decorators and interceptors around the method. */
-  readonly outer: Enclosure | undefined;
+  readonly outer: Outer;
 };
 /** Calls the method. */
 export type Outlast = (lock: Lock, method: () => Promise<unknown>) => Promise<unknown>;
@@ -37,7 +37,8 @@ export async function runOutlasting(
   call: Call,
   run: (outlast: Outlast, isShared: boolean) => Promise<unknown>,
 ): Promise<unknown> {
-  const { names, transactions, outer } = call;
+  const { names, transactions } = call;
+  const { own: outer, recursive } = call.outer;
   const overlaps = (others: readonly string[]): boolean => others.some((name) => names.includes(name));
   // A call inside a holder of its lock waits for it or re-enters it, as its options say.
   const holders = enclosingFrames().filter(
@@ -70,6 +71,9 @@ export async function runOutlasting(
       // The fence's row stands in for the lock, so it has the same limit.
       for (const enclosure of fenced) enclosure.limit(entry.limitMs, () => overdue(call.label));
       if (status === 'fulfilled' && outer?.isOpen) unprotected.push(outer);
+      // No statement tells whether the call has joined their transactions.
+      if (status === 'fulfilled' && !transactions.hasSentStatement)
+        unprotected.push(...recursive.filter(({ isOpen }) => isOpen));
       if (status === 'fulfilled' && isBlind && !hasCheckedFence && !hasReentered)
         throw afterRun(cannotOutlast(call.label));
       const open = unprotected.filter((enclosure) => !enclosure.keeps(names, entry.ended));
@@ -79,7 +83,7 @@ export async function runOutlasting(
           names,
           lock,
           frame,
-          isShared: !transactions.hasBegun(enclosure),
+          isShared: !transactions.hasBegun(enclosure) && !recursive.includes(enclosure),
           ended: entry.ended,
           // The lock may have to outlast another enclosure, which ends only after this one.
           finished: async () => (open.some(({ isOpen }) => isOpen) ? undefined : running),

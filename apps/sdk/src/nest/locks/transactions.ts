@@ -1,10 +1,10 @@
 // Finds the database transactions that a `@Locked` call runs in, and learns when they end.
 import { EventEmitter } from 'node:events';
-import { hasTransaction, isPgClient } from '../../fencing/connections.js';
+import { hasTransaction, isDatabase, isPgClient } from '../../fencing/connections.js';
 import { originalOf } from '../../fencing/lent-client.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
 import { failTransaction } from '../../fencing/transaction-state.js';
-import { chainStore, enclosingFrames, whereDetached } from '../../locks/call-chain.js';
+import { chainStore, enclosingFrames, isStartersTransaction } from '../../locks/call-chain.js';
 import type { HeldEntry } from '../../locks/held-entry.js';
 import { dropRivals, hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
@@ -69,6 +69,9 @@ export class CallTransactions {
   readonly possible: readonly PgTransaction[] = possibleTransactions();
   /** Its lock, which may be kept after the method. */
   hold: { readonly names: readonly string[]; readonly entry: HeldEntry } | undefined;
+  /** Whether the method has sent a statement through TypeORM or `pg`. */
+  hasSentStatement = false;
+  #inheritsUnseen = false;
   #runningSinceMs = Infinity;
   /** The connections and opaque transactions in its arguments. */
   readonly #passed: ReadonlySet<object>;
@@ -183,7 +186,7 @@ export class CallTransactions {
     return {
       unprotected: [...all.filter((each) => !isFenced.get(each)), ...shared],
       fenced: all.filter((each) => isFenced.get(each)),
-      isBlind: opaque.some((each) => !followed.has(each)),
+      isBlind: opaque.some((each) => !followed.has(each)) || (this.#inheritsUnseen && !isSeen),
     };
   }
 
@@ -221,9 +224,10 @@ export class CallTransactions {
     const isDataSource = source.isTransactionActive === undefined;
     if (isDataSource) subscribeTo(Object(source));
     const transaction = transactionIn(source);
-    // `detached` cannot leave a library's context.
-    if (transaction === whereDetached(() => transactionIn(source)) || transaction === undefined) return;
-    if (!this.#add(transaction) && !isDataSource) this.#opaque.add(identityOf(transaction));
+    if (transaction === undefined) return;
+    // A detached task may still write there. Its statements show that, unless they cannot be seen.
+    if (isStartersTransaction(transaction)) this.#inheritsUnseen ||= !isDataSource && !isDatabase(transaction);
+    else if (!this.#add(transaction) && !isDataSource) this.#opaque.add(identityOf(transaction));
   }
 
   /** Returns whether the value is a connection of TypeORM or `pg`. */
@@ -262,6 +266,7 @@ function noteStatement(text: string, note: (call: CallTransactions, statement: S
   const enclosing = calls.getStore() ?? [];
   for (const call of enclosing) {
     if (call.state !== 'running') continue;
+    call.hasSentStatement = true;
     const fences = call === enclosing.at(-1) && text.includes('INSERT INTO latchkey_fence');
     note(call, { fences, begins: BEGIN.test(text), isPreamble: PREAMBLE.test(text) });
   }
