@@ -1,9 +1,8 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { isStartersTransaction } from '../locks/call-chain.js';
-import { originalOf } from './lent-client.js';
 import { noteSavepoint } from './open-writes.js';
-import type { SqlRunner } from './sql-runner.js';
+import { originalOf, type SqlRunner } from './sql-runner.js';
+import { isStartersTransaction } from './starters-transactions.js';
 import { TransactionEnd } from './transaction-end.js';
 import { terminateTransaction, transactionStatus } from './transaction-state.js';
 import { inBackground } from '../waiting/background.js';

@@ -2,7 +2,7 @@ import timers from 'node:timers';
 import { warnOnce } from '../options/option-warnings.js';
 import type { Connection } from './connections.js';
 import { checkAgain, type Fence } from './fence-check.js';
-import type { SqlRunner } from './sql-runner.js';
+import { ORIGINALS, type SqlRunner } from './sql-runner.js';
 import { isInFailedTransaction } from './transaction-state.js';
 
 // Captured at import, so that a test's fake timers do not hide the warning.
@@ -15,11 +15,6 @@ export type Loan = {
   /** Null to send the statement at once. Otherwise it waits for this check. */
   beforeStatement: (client: SqlRunner, statement: unknown) => Promise<void> | null;
 };
-
-const originals = new WeakMap<object, SqlRunner>();
-
-/** The client that `sql` stands for if it is lent, and otherwise `sql`. */
-export const originalOf = (sql: SqlRunner): SqlRunner => originals.get(sql) ?? sql;
 
 /** A loan that checks the fence before each statement, once the callback has ended the transaction. */
 export function newLoan(connection: Connection, fence: Fence): Loan {
@@ -84,7 +79,7 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
     set: (_, name, value) => Reflect.set(Object.hasOwn(own, name) ? own : client, name, value),
   });
   lent.set(client, proxy);
-  originals.set(proxy, client);
+  ORIGINALS.set(proxy, client);
   return proxy;
 }
 

@@ -3,8 +3,8 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Connection, Lent, Pool } from './connections.js';
 import type { Fence } from './fence-check.js';
 import { Turns } from '../waiting/turns.js';
-import { originalOf } from './lent-client.js';
 import { borrow } from './pool-wait.js';
+import { originalOf } from './sql-runner.js';
 
 /** A connection that no other call uses until `release`. */
 export type Taken = Connection & {

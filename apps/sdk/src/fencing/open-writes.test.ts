@@ -1,10 +1,11 @@
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { detached, TRANSACTION_READERS } from '../locks/call-chain.js';
+import { detached } from '../locks/call-chain.js';
 import { FakePool, FakePostgres, FENCE, planned } from '../test-support/fake-postgres.js';
 import { FakeDataSource, type FakeQueryRunner } from '../test-support/fake-typeorm.js';
 import { connectionSource } from './connections.js';
 import { fencedWrite } from './fence-guard.js';
 import type { SqlRunner } from './sql-runner.js';
+import { TRANSACTION_READERS } from './starters-transactions.js';
 
 let database: FakePostgres;
 let runner: FakeQueryRunner;
@@ -23,7 +24,7 @@ async function startWrite() {
     started.resolve();
     return (await last.promise)();
   });
-  await started.promise;
+  await Promise.race([started.promise, writing]);
   return (end: () => unknown) => (last.resolve(end), writing);
 }
 
@@ -56,8 +57,14 @@ it("counts the statements of a nested write as the outer one's", async () => {
 });
 
 it('allows the commit after a savepoint was refused', async () => {
-  database.script['SAVEPOINT latchkey_fence'] = planned;
-  await expect(fencedWrite(runner, FENCE, write)).rejects.toThrow('planned');
+  const [sent, answer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  database.script['SAVEPOINT latchkey_fence'] = () => (sent.resolve(), answer.promise.then(planned));
+  const writing = fencedWrite(runner, FENCE, write);
+  await Promise.race([sent.promise, writing]);
+  const beside = write(runner);
+  answer.resolve();
+  await expect(writing).rejects.toThrow('planned');
+  await beside;
   await expect(runner.commitTransaction()).resolves.toBeUndefined();
 });
 

@@ -3,6 +3,12 @@ export interface SqlRunner {
   query(text: string, parameters?: unknown[]): Promise<unknown>;
 }
 
+/** The connections behind the proxies that fenced writes lend to their callbacks. */
+export const ORIGINALS: WeakMap<object, SqlRunner> = new WeakMap();
+
+/** The client that `sql` stands for if it is lent, and otherwise `sql`. */
+export const originalOf = (sql: SqlRunner): SqlRunner => ORIGINALS.get(sql) ?? sql;
+
 /** Libraries nest their rows two or three levels deep. The limit ends the walk in a result that contains itself. */
 const MAX_NESTING = 8;
 

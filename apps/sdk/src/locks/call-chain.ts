@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { notingStarters } from '../fencing/starters-transactions.js';
 import type { StartedWork } from '../work/started-work.js';
 import type { Work } from '../work/work.js';
 import type { HeldEntry } from './held-entry.js';
@@ -17,13 +18,6 @@ export function chainStore<Value>(): AsyncLocalStorage<Value | undefined> {
 
 /** All clients share it, because each `AsyncLocalStorage` adds to the cost of every promise. */
 const frames = chainStore<readonly Frame[]>();
-
-/** `detached` cannot leave the contexts of other libraries, so it records the transactions that its task inherits there. */
-const inherited = chainStore<WeakSet<object>>();
-export const TRANSACTION_READERS: Set<() => readonly object[]> = new Set();
-
-/** Whether the caller is a detached task, and this is the transaction of its starter. */
-export const isStartersTransaction = (transaction: object): boolean => inherited.getStore()?.has(transaction) === true;
 
 /** The calls whose async context the caller has, outermost first. */
 export const enclosingFrames = (): readonly Readonly<Frame>[] => frames.getStore() ?? [];
@@ -69,6 +63,5 @@ export function callFunction<Result>(
  */
 export function detached<Result>(task: () => Result): Result {
   const store = stores.find((each) => each.getStore() !== undefined);
-  if (store !== undefined) return store.run(undefined, detached<Result>, task);
-  return inherited.run(new WeakSet([...TRANSACTION_READERS].flatMap((read) => read())), task);
+  return store === undefined ? notingStarters(task) : store.run(undefined, detached<Result>, task);
 }

@@ -11,6 +11,9 @@ accepted:
     - equivalent: Only narrows the type. `BigInt(null)` throws before any statement is sent, and that error is ignored.
       mutants:
         - transactionId !== null → true
+    - equivalent: Nothing reads the list that stands in for a mock's subscribers.
+      mutants:
+        - '[] → ["Stryker was here"]'
   apps/sdk/src/fencing/error-chain.ts:
     - equivalent: An empty block returns undefined too.
       mutants:

@@ -1,4 +1,4 @@
-import { TRANSACTION_READERS } from '../../locks/call-chain.js';
+import { TRANSACTION_READERS } from '../../fencing/starters-transactions.js';
 import { ignoringErrors } from './argument-search.js';
 
 /** TypeORM's `DataSource`, whose manager typeorm-transactional replaces during a transaction, or the `TransactionHost` of nestjs-cls. */

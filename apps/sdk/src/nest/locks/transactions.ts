@@ -1,10 +1,10 @@
 // Finds the database transactions that a `@Locked` call runs in, and learns when they end.
 import { EventEmitter } from 'node:events';
 import { hasTransaction, isDatabase, isPgClient } from '../../fencing/connections.js';
-import { originalOf } from '../../fencing/lent-client.js';
-import type { SqlRunner } from '../../fencing/sql-runner.js';
+import { originalOf, type SqlRunner } from '../../fencing/sql-runner.js';
+import { isStartersTransaction } from '../../fencing/starters-transactions.js';
 import { failTransaction } from '../../fencing/transaction-state.js';
-import { chainStore, enclosingFrames, isStartersTransaction } from '../../locks/call-chain.js';
+import { chainStore, enclosingFrames } from '../../locks/call-chain.js';
 import type { HeldEntry } from '../../locks/held-entry.js';
 import { dropRivals, hasMethod, identityOf, ignoringErrors, isOpaqueTransaction, search } from './argument-search.js';
 import { guardCommit } from './commit-guard.js';
