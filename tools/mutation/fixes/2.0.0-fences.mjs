@@ -90,7 +90,7 @@ export const FIXES_2_0_FENCES = [
     file: 'apps/sdk/src/nest/locks/outlast.ts',
     find: '!transactions.hasBegun(enclosure)',
     replace: 'true',
-    tests: ['test/e2e/fencing/locked-tasks.test.ts', '--testNamePattern=of pg fails, and names the step'],
+    tests: ['test/e2e/fencing/locked-tasks.test.ts', '--testNamePattern=fails, and names the step'],
     undoes: {
       release: '2.0.0',
       fix: 'keeps its lock until the commit',
@@ -114,7 +114,7 @@ export const FIXES_2_0_FENCES = [
     file: 'apps/sdk/src/nest/locks/transactions.ts',
     find: 'isStartersTransaction(transaction)',
     replace: 'false',
-    tests: ['test/e2e/fencing/locked-contexts.test.ts', '--testNamePattern=of pg a detached task waits'],
+    tests: ['test/e2e/fencing/locked-contexts.test.ts', '--testNamePattern=a detached task waits'],
     undoes: {
       release: '2.0.0',
       fix: 'keeps its lock until the commit',
