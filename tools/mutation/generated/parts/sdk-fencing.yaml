@@ -22,6 +22,16 @@ accepted:
     - equivalent: Only narrows the type. `Number.isSafeInteger` is false for anything but a number.
       mutants:
         - "typeof token !== 'number' → false"
+  apps/sdk/src/fencing/open-writes.ts:
+    - speed: Only keeps the list short. It is searched for writes that enclose the statement anyway.
+      mutants:
+        - enclosingWrites.getStore()?.filter((each) => running.has(each)) → enclosingWrites.getStore()
+        - '[] → ["Stryker was here"]'
+        - () => running.delete(write) → () => undefined
+    - equivalent: Only narrows the type. Every savepoint is made inside `asWrite`.
+      mutants:
+        - enclosingWrites.getStore()?.at → enclosingWrites.getStore().at
+        - write === undefined → false
   apps/sdk/src/fencing/pool-wait.ts:
     - equivalent: Only narrows the type. Each callback runs only after its signal has aborted.
       mutants:
