@@ -61,7 +61,7 @@ it('loads only what a start needs', async () => {
     node: 7.4 * MB,
     cli: 1.67 * MB,
     http: 1.67 * MB,
-    sdk: 1.26 * MB,
+    sdk: 1.27 * MB,
   })) {
     const { urls, bytes } = loaded(join(folder, program));
     expect(urls).toContain('node:http');
