@@ -25,7 +25,7 @@ export const FIXES_0_7 = [
     id: 'fence-ends-typeorm-transaction',
     breaks: "a caller's transaction is committed half way",
     file: 'apps/sdk/src/fencing/connections.ts',
-    find: 'if (runner.isTransactionActive) return runnerSavepoint(runner, dataSource);',
+    find: 'if (runner.isTransactionActive) return savepoint(runner);',
     replace: '',
     tests: ['test/e2e/fencing/fenced-write.isolated.test.ts', '--testNamePattern=neither commits nor rolls back'],
     undoes: { release: '0.7.0', fix: 'end an outer transaction' },

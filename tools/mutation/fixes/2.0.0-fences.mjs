@@ -123,13 +123,25 @@ export const FIXES_2_0_FENCES = [
   {
     id: 'commit-ignores-open-write',
     breaks: 'a transaction commits half of a fenced write',
-    file: 'apps/sdk/src/fencing/open-writes.ts',
-    find: 'writes.add(write)',
-    replace: 'writes',
+    file: 'apps/sdk/src/fencing/nesting.ts',
+    find: 'if (source.watch) joinConnection(original, source.watch);',
+    replace: '',
     tests: ['test/e2e/fencing/locked-contexts.test.ts', '--testNamePattern=does so without'],
     undoes: {
       release: '2.0.0',
       fix: 'turned its commit into the release',
+    },
+  },
+  {
+    id: 'write-outlives-rollback',
+    breaks: "a fenced write is stored after its caller's rollback",
+    file: 'apps/sdk/src/fencing/open-writes.ts',
+    find: "else write.state = 'abandoned';",
+    replace: '',
+    tests: ['test/e2e/fencing/unawaited-write.test.ts', '--testNamePattern=were queued'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'that run or wait in its transaction',
     },
   },
   {
@@ -160,7 +172,7 @@ export const FIXES_2_0_FENCES = [
     id: 'pg-commits-without-lock',
     breaks: 'the COMMIT of a pg client resolves after its lock was lost',
     file: 'apps/sdk/src/nest/locks/commit-guard.ts',
-    find: 'if (isGuarding) assertHeld();',
+    find: '      assertHeld();',
     replace: '',
     tests: ['test/e2e/fencing/locked-commit.test.ts', '--testNamePattern=rejects the COMMIT'],
     undoes: {

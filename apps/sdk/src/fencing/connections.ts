@@ -1,7 +1,7 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { noteSavepoint } from './open-writes.js';
-import { originalOf, type SqlRunner } from './sql-runner.js';
+import { beginWrite, watchClient, watchRunner, type Watch } from './open-writes.js';
+import type { SqlRunner } from './sql-runner.js';
 import { isStartersTransaction } from './starters-transactions.js';
 import { TransactionEnd } from './transaction-end.js';
 import { terminateTransaction, transactionStatus } from './transaction-state.js';
@@ -32,6 +32,7 @@ export type Connection = {
   readonly client: SqlRunner;
   /** Whether `sql` is of neither `pg` nor TypeORM: an adapter, which could hide a pool, or a stub. */
   readonly isOwnObject: boolean;
+  readonly watch: Watch | undefined;
   /** @param isNested whether an enclosing `fencedWrite` has a transaction on this connection */
   begin(isNested: boolean): Promise<Transaction>;
   /** For a pool's connection: whether its transaction is known to have ended. */
@@ -151,8 +152,10 @@ function plainConnection(
     sql,
     client: sql,
     isOwnObject: !isPgClient(sql),
+    watch: isPgClient(sql) ? watchClient : undefined,
     async begin(isNested) {
       if (isNested || (await isOpen())) return savepoint(sql);
+      beginWrite('transaction');
       await sql.query('BEGIN');
       return { isInherited: false, commit: () => send(sql, 'COMMIT'), rollback: () => send(sql, 'ROLLBACK') };
     },
@@ -162,25 +165,14 @@ function plainConnection(
 /** In JavaScript, `query` may return or throw without a promise. */
 const send = async (sql: SqlRunner, text: string): Promise<unknown> => sql.query(text);
 
+/** Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success. */
 async function savepoint(sql: SqlRunner): Promise<Transaction> {
+  const noteRollback = beginWrite('savepoint');
   await sql.query('SAVEPOINT latchkey_fence');
   const commit = (): Promise<unknown> => send(sql, 'RELEASE SAVEPOINT latchkey_fence');
-  return { isInherited: true, commit, rollback: () => send(sql, 'ROLLBACK TO SAVEPOINT latchkey_fence').then(commit) };
-}
-
-/** Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success. */
-async function runnerSavepoint(runner: QueryRunner, { subscribers = [] }: DataSource): Promise<Transaction> {
-  const end = noteSavepoint(originalOf(runner), subscribers);
-  const inner = await savepoint(runner).catch((error: unknown) => {
-    end(false);
-    throw error;
-  });
-  return {
-    isInherited: true,
-    // A rollback follows if it fails.
-    commit: () => inner.commit().then(() => end(false)),
-    rollback: () => inner.rollback().finally(() => end(true)),
-  };
+  const rollback = (): Promise<unknown> =>
+    send(sql, 'ROLLBACK TO SAVEPOINT latchkey_fence').finally(noteRollback).then(commit);
+  return { isInherited: true, commit, rollback };
 }
 
 export const isPgClient = (sql: SqlRunner): boolean => 'getTransactionStatus' in sql || 'connectionParameters' in sql;
@@ -239,8 +231,11 @@ function typeOrmConnection(runner: QueryRunner, client: SqlRunner, dataSource: D
     sql: runner,
     client,
     isOwnObject: false,
+    watch: watchRunner(dataSource.subscribers ?? []),
     async begin() {
-      if (runner.isTransactionActive) return runnerSavepoint(runner, dataSource);
+      // Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success.
+      if (runner.isTransactionActive) return savepoint(runner);
+      beginWrite('transaction');
       await runner.startTransaction().catch(async (error: unknown) => {
         // A subscriber can throw after the transaction has begun.
         await runner.rollbackTransaction().catch(() => undefined);

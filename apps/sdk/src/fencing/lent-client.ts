@@ -1,5 +1,6 @@
 import timers from 'node:timers';
 import { warnOnce } from '../options/option-warnings.js';
+import { refuse } from './client-guard.js';
 import type { Connection } from './connections.js';
 import { checkAgain, type Fence } from './fence-check.js';
 import { ORIGINALS, type SqlRunner } from './sql-runner.js';
@@ -85,15 +86,6 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
 
 /** Whether `pg` 8.21 or later has seen the transaction end, as it does when a library commits or rolls back inside the callback. */
 const isIdle = (client: SqlRunner): boolean => Object(client).getTransactionStatus?.() === 'I';
-
-/** Fails a call of `query` in each form that `pg` has: with a callback, with a cursor or stream, or for a promise. */
-export function refuse(args: readonly unknown[], error: unknown): unknown {
-  const { callback, submit } = Object(args[0]);
-  const report = [callback, ...args].findLast((each) => typeof each === 'function');
-  if (report !== undefined) return process.nextTick(report, error);
-  if (submit !== undefined) throw error;
-  return Promise.reject(error);
-}
 
 const endedError = (): Error =>
   new Error(

@@ -3,6 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Connection, Lent, Pool } from './connections.js';
 import type { Fence } from './fence-check.js';
 import { Turns } from '../waiting/turns.js';
+import { joinConnection } from './open-writes.js';
 import { borrow } from './pool-wait.js';
 import { originalOf } from './sql-runner.js';
 
@@ -42,6 +43,7 @@ export function enclosingConnection(source: Pool | Connection, resource: string)
 export async function take(source: Pool | Connection, fence: Fence, signal?: AbortSignal): Promise<Taken> {
   if ('take' in source) return { ...(await takeInTurn(source, fence, signal)), pool: source, isNested: false };
   const original = originalOf(source.sql);
+  if (source.watch) joinConnection(original, source.watch);
   const outer = enclosingFrames().findLast(({ connection }) => connection && originalOf(connection.sql) === original);
   // Concurrent calls on one connection would commit and roll back each other's statements.
   const previous = queues.get(outer ?? original);

@@ -1,47 +1,125 @@
-// Protects a caller's TypeORM transaction from a fenced write that runs beside its other statements.
+// Protects a caller's transaction from a fenced write that runs beside its other statements.
 // The caller may not know that the write has joined it, because a library can pass the transaction in the async context.
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { commandOf, guardClient, refuseStatement } from './client-guard.js';
+import type { SqlRunner } from './sql-runner.js';
 
 const RUNNING = 'while a fenced write runs in it';
 const UNDONE = 'because the rollback of a fenced write has undone other statements';
 
-/** A call of `fencedWrite`. Its savepoint also covers whatever others send on that connection meanwhile. */
-type Write = { coversOthers: boolean; objection: string };
+/** A call of `fencedWrite`. */
+type Write = {
+  /** Unless it has taken one from a pool. */
+  connection?: SqlRunner;
+  state: 'queued' | 'begun' | 'undone' | 'abandoned';
+  /** Its savepoint also covers whatever others send on that connection meanwhile. */
+  coversOthers: boolean;
+};
+/** Begins to check the statements of a connection, and returns the function that ends this. */
+export type Watch = (connection: SqlRunner) => () => void;
+/** The writes with a say in a connection's statements. Thousands may be queued, which only the end of a transaction concerns. */
+type Watched = { readonly all: Set<Write>; readonly begun: Set<Write>; readonly stop: () => void };
 
 const enclosingWrites = new AsyncLocalStorage<readonly Write[]>();
 const running = new WeakSet<Write>();
-const objectingWrites = new WeakMap<object, Set<Write>>();
+const watched = new WeakMap<object, Watched>();
+
+const ownWrites = (): readonly Write[] => enclosingWrites.getStore()?.filter((each) => running.has(each)) ?? [];
+const currentWrite = (): Write => Object(ownWrites().at(-1));
 
 /** Marks the statements of one call as its own. */
 export function asWrite<Result>(call: () => Promise<Result>): Promise<Result> {
-  const write = { coversOthers: false, objection: RUNNING };
-  const enclosing = enclosingWrites.getStore()?.filter((each) => running.has(each)) ?? [];
+  const write: Write = { state: 'queued', coversOthers: false };
   running.add(write);
-  return enclosingWrites.run([...enclosing, write], call).finally(() => running.delete(write));
+  return enclosingWrites.run([...ownWrites(), write], call).finally(() => {
+    running.delete(write);
+    if (write.state !== 'undone') forget(write);
+  });
 }
+
+/** Refuses the connection's commit from now on, and lets its rollback stop the current write. */
+export function joinConnection(connection: SqlRunner, watch: Watch): void {
+  const known = watched.get(connection) ?? { all: new Set(), begun: new Set(), stop: watch(connection) };
+  known.all.add(Object.assign(currentWrite(), { connection }));
+  watched.set(connection, known);
+}
+
+/** Call it before the write's first statement. Returns the function that notes a rollback to its savepoint. */
+export function beginWrite(kind: 'transaction' | 'savepoint'): () => void {
+  const write = currentWrite();
+  if (write.state === 'abandoned') throw abandonedError();
+  write.state = 'begun';
+  if (kind === 'transaction') forget(write);
+  else watched.get(Object(write.connection))?.begun.add(write);
+  return () => {
+    if (write.state === 'begun' && write.coversOthers) write.state = 'undone';
+  };
+}
+
+function forget(write: Write): void {
+  const known = watched.get(Object(write.connection));
+  known?.begun.delete(write);
+  known?.all.delete(write);
+  if (known?.all.size !== 0) return;
+  watched.delete(Object(write.connection));
+  known.stop();
+}
+
+/**
+ * @param callbackMayCommit a library on `pg` cannot know of the open transaction, and commits in the callback
+ * @throws if the statement must not be sent
+ */
+function checkStatement(connection: object, statement: unknown, callbackMayCommit: boolean): void {
+  const known = watched.get(connection);
+  if (known === undefined) return;
+  const senders = ownWrites().filter((write) => write.connection === connection);
+  // It would run without a fence, or in the transaction of the connection's next user.
+  if (senders.some(({ state }) => state === 'abandoned')) throw abandonedError();
+  const command = commandOf(statement);
+  const ends = command === 'commit' || command === 'rollback';
+  // The write whose turn it is may end a transaction of its own.
+  for (const write of ends && senders.length === 0 ? known.all : known.begun) {
+    const { state } = write;
+    if (state === 'abandoned') continue;
+    const isOwn = senders.includes(write);
+    if (command === 'commit' && !(isOwn && callbackMayCommit))
+      throw new Error(
+        `the transaction cannot commit ${state === 'undone' ? UNDONE : RUNNING}. Await the write before the next statement, or start it outside that transaction`,
+      );
+    if (!ends) write.coversOthers ||= !isOwn;
+    else if (isOwn || state === 'undone') forget(write);
+    else write.state = 'abandoned';
+  }
+}
+
+const abandonedError = (): Error =>
+  new Error('the fenced write was stopped, because its caller has rolled back the transaction. Await the write');
 
 const SUBSCRIBER = {
   beforeQuery({ queryRunner, query }: { readonly queryRunner: object; readonly query: string }): void {
-    if (query === 'ROLLBACK') objectingWrites.delete(queryRunner);
-    for (const write of objectingWrites.get(queryRunner) ?? []) {
-      if (query === 'COMMIT')
-        throw new Error(
-          `the transaction cannot commit ${write.objection}. Await the write before the next statement, or start it outside that transaction`,
-        );
-      if (enclosingWrites.getStore()?.includes(write) !== true) write.coversOthers = true;
-    }
+    checkStatement(queryRunner, query, false);
   },
 };
 
-/** Refuses the runner's commit from now on. The returned function allows it again, unless statements of others are lost. */
-export function noteSavepoint(runner: object, subscribers: object[]): (isRolledBack: boolean) => void {
-  const write = enclosingWrites.getStore()?.at(-1);
-  if (write === undefined) return () => undefined;
-  if (!subscribers.includes(SUBSCRIBER)) subscribers.push(SUBSCRIBER);
-  const writes = objectingWrites.get(runner) ?? new Set();
-  objectingWrites.set(runner, writes.add(write));
-  return (isRolledBack) => {
-    if (isRolledBack && write.coversOthers) write.objection = UNDONE;
-    else writes.delete(write);
+/** @param subscribers those of the runner's `DataSource` */
+export const watchRunner =
+  (subscribers: object[]): Watch =>
+  () => {
+    if (!subscribers.includes(SUBSCRIBER)) subscribers.push(SUBSCRIBER);
+    return () => undefined;
   };
-}
+
+export const watchClient: Watch = (client) =>
+  guardClient(client, (send, args) => {
+    // A text of several statements can end the transaction too.
+    if (Object(client).getTransactionStatus?.() === 'I')
+      for (const write of watched.get(client)?.begun ?? []) if (write.state === 'undone') forget(write);
+    try {
+      checkStatement(client, args[0], true);
+    } catch (error) {
+      // The rollback of a refused commit comes back here, and stops the writes.
+      return refuseStatement((text) => client.query(text), args, error);
+    }
+    // `pg` calls back in the context of the connection.
+    return send(...args.map((each) => (typeof each === 'function' ? AsyncLocalStorage.bind(Object(each)) : each)));
+  });

@@ -3,7 +3,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import Module from 'node:module';
 import { detached } from '../../locks/call-chain.js';
-import { refuseStatement } from './commit-guard.js';
+import { sendOnlyRollback } from './commit-guard.js';
 import { Crowd, type PgPool, type PoolGauge, type Served } from './crowded-pools.js';
 import { BEGIN, noteBegin, noteBusy } from './pg-transactions.js';
 import { isInLockedCall, notePgStatement, refusalOfCall } from './transactions.js';
@@ -63,7 +63,7 @@ function wrap<Method>(type: unknown, name: string, wrapper: (method: Method) => 
 const noting = (query: Query): Query =>
   function (...args) {
     const refusal = refusalOfCall();
-    if (refusal !== undefined) return refuseStatement(query.bind(this), args, refusal.error);
+    if (refusal !== undefined) return sendOnlyRollback(query.bind(this), args, refusal.error);
     const text: unknown = typeof args[0] === 'string' ? args[0] : Object(args[0]).text;
     const statement = typeof text === 'string' ? text : '';
     if (BEGIN.test(statement)) noteBegin(this);

@@ -1,0 +1,58 @@
+// `pg` has no hook before a statement, so a guard takes the place of one client's `query` for a while.
+import type { SqlRunner } from './sql-runner.js';
+
+type Send = (...args: unknown[]) => unknown;
+type Guard = { isActive: boolean; readonly covered: PropertyDescriptor | undefined };
+
+/** The first word of a statement, after any comments, and whether it is followed by the TO of a savepoint. */
+const COMMAND = /^(?:\s|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*(\w+)(\s+(?:\w+\s+)?TO\b)?/i;
+
+const guards = new WeakMap<object, Guard>();
+
+/** @param statement its text, or the first argument of `query` */
+export function commandOf(statement: unknown): 'commit' | 'rollback' | 'rollback to' | null {
+  const [, word = '', to] = COMMAND.exec(String(Object(statement).text ?? statement)) ?? [];
+  if (['COMMIT', 'END'].includes(word.toUpperCase())) return 'commit';
+  if (!['ROLLBACK', 'ABORT'].includes(word.toUpperCase())) return null;
+  return to === undefined ? 'rollback' : 'rollback to';
+}
+
+/**
+ * Gives each call of the client's `query` to `handle`.
+ * @returns the function that ends this
+ */
+export function guardClient(client: SqlRunner, handle: (send: Send, args: unknown[]) => unknown): () => void {
+  const guard = { isActive: true, covered: Object.getOwnPropertyDescriptor(client, 'query') };
+  const send: Send = Object(client).query.bind(client);
+  const query: Send = (...args) => (guard.isActive ? handle(send, args) : send(...args));
+  guards.set(query, guard);
+  Object.assign(client, { query });
+  return () => {
+    guard.isActive = false;
+    removeEnded(client);
+  };
+}
+
+/** Guards can end in any order, and must not pile up on a pool's client. A wrapper of the application stays on top. */
+function removeEnded(client: SqlRunner): void {
+  const top = guards.get(Reflect.get(client, 'query'));
+  if (top === undefined || top.isActive) return;
+  if (top.covered === undefined) Reflect.deleteProperty(client, 'query');
+  else Object.defineProperty(client, 'query', top.covered);
+  removeEnded(client);
+}
+
+/** Fails a call of `query` in each form that `pg` has: with a callback, with a cursor or stream, or for a promise. */
+export function refuse(args: readonly unknown[], error: unknown): unknown {
+  const { callback, submit } = Object(args[0]);
+  const report = [callback, ...args].findLast((each) => typeof each === 'function');
+  if (report !== undefined) return process.nextTick(report, error);
+  if (submit !== undefined) throw error;
+  return Promise.reject(error);
+}
+
+/** Like `refuse`. A commit ends its transaction even if it fails, so the caller may release the client without a rollback. */
+export function refuseStatement(send: (text: string) => unknown, args: readonly unknown[], error: unknown): unknown {
+  if (commandOf(args[0]) !== 'commit') return refuse(args, error);
+  return Promise.allSettled([send('ROLLBACK')]).then(() => refuse(args, error));
+}

@@ -1,0 +1,148 @@
+// @module-tag postgres
+// A fenced write in an open transaction whose owner goes on without it.
+import { Client } from 'pg';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { fencedWrite, type SqlRunner } from '@latchkey/sdk';
+import { planned } from '../../../apps/sdk/src/test-support/fake-postgres.js';
+import { fence, FenceDatabase, insert } from './fence-database.js';
+
+let database: FenceDatabase;
+beforeAll(async () => {
+  database = await FenceDatabase.create();
+});
+beforeEach(() => database.clear());
+
+async function ownClient() {
+  const sql = await database.client();
+  const send = (text: string) => async () => void (await sql.query(text));
+  return { sql, begin: send('BEGIN'), commit: send('commit;'), rollback: send('ROLLBACK') };
+}
+
+/** As before pg 8.21. */
+async function olderClient() {
+  const own = await ownClient();
+  Object.assign(own.sql, { getTransactionStatus: undefined });
+  return own;
+}
+
+async function ownRunner() {
+  const sql = (await database.dataSource()).createQueryRunner();
+  onTestFinished(() => sql.release());
+  return {
+    sql,
+    begin: () => sql.startTransaction(),
+    commit: () => sql.commitTransaction(),
+    rollback: () => sql.rollbackTransaction(),
+  };
+}
+
+/** Writes `first`, and returns the function that lets the callback go on with `rest`. */
+async function startWrite(sql: SqlRunner) {
+  const [halfDone, rest] = [Promise.withResolvers<void>(), Promise.withResolvers<(same: SqlRunner) => unknown>()];
+  const writing = fencedWrite(sql, fence(1), async (same) => {
+    await insert(same, 'first');
+    halfDone.resolve();
+    return (await rest.promise)(same);
+  });
+  await Promise.race([halfDone.promise, writing]);
+  return (end: (same: SqlRunner) => unknown) => (rest.resolve(end), writing);
+}
+
+const second = (sql: SqlRunner) => insert(sql, 'second');
+
+const CONNECTIONS = { 'a pg client': ownClient, 'an older pg client': olderClient, 'a query runner': ownRunner };
+
+describe.each(Object.entries(CONNECTIONS))('on %s', (_, connect) => {
+  it('commits no half of a write', async () => {
+    const { sql, begin, commit, rollback } = await connect();
+    await begin();
+    const finish = await startWrite(sql);
+    await expect(commit()).rejects.toThrow('cannot commit while a fenced write runs');
+    await rollback();
+    await expect(finish(second)).rejects.toThrow('its caller has rolled back');
+    expect(await database.notes()).toEqual([]);
+  });
+
+  it('keeps a write out of the next transaction after a rollback', async () => {
+    const { sql, begin, commit, rollback } = await connect();
+    await begin();
+    const finish = await startWrite(sql);
+    await rollback();
+    await begin();
+    await insert(sql, 'next');
+    await expect(finish(second)).rejects.toThrow('its caller has rolled back');
+    await commit();
+    expect(await database.notes()).toEqual(['next']);
+  });
+
+  it('refuses the commit after the rollback of a write has undone a statement of the caller', async () => {
+    const { sql, begin, commit, rollback } = await connect();
+    await begin();
+    const finish = await startWrite(sql);
+    await insert(sql, 'beside');
+    await expect(finish(planned)).rejects.toThrow('planned');
+    await expect(commit()).rejects.toThrow('has undone other statements');
+    await rollback();
+    await begin();
+    await insert(sql, 'next');
+    await commit();
+    expect(await database.notes()).toEqual(['next']);
+  });
+
+  it('stores none of the writes that were queued when the caller rolled back', async () => {
+    const { sql, begin, rollback } = await connect();
+    await begin();
+    const writes = [planned, ...['a', 'b', 'c'].map((text) => (same: SqlRunner) => insert(same, text))].map((write) =>
+      fencedWrite(sql, fence(1), (same) => write(same)),
+    );
+    await Promise.all(writes).catch(rollback);
+    await Promise.allSettled(writes);
+    await fencedWrite(sql, fence(1), (same) => insert(same, 'next'));
+    expect(await database.notes()).toEqual(['next']);
+  });
+
+  it('commits a write that has ended, with the statements beside it', async () => {
+    const { sql, begin, commit } = await connect();
+    await begin();
+    const finish = await startWrite(sql);
+    await insert(sql, 'beside');
+    await finish(second);
+    await commit();
+    expect(await database.notes()).toEqual(['beside', 'first', 'second']);
+  });
+});
+
+it("takes the statements in the callbacks of pg for the write's own, and leaves the client as it was", async () => {
+  const client = await database.client();
+  await client.query('BEGIN');
+  await insert(client, 'before');
+  const failing = fencedWrite(client, fence(1), (same) =>
+    new Promise((resolve) => same.query('SELECT 1', () => resolve(second(same)))).then(planned),
+  );
+  await expect(failing).rejects.toThrow('planned');
+  await client.query('COMMIT');
+  expect([await database.notes(), Reflect.get(client, 'query')]).toEqual([
+    ['before'],
+    Reflect.get(Client.prototype, 'query'),
+  ]);
+});
+
+it('ends the transaction of a refused commit, because the client may go back to its pool', async () => {
+  const client = await database.client();
+  await client.query('BEGIN');
+  const finish = await startWrite(client);
+  const error = await new Promise((resolve) => client.query({ text: '/* done */ END' }, resolve));
+  await insert(client, 'next');
+  expect([String(error), await database.notes()]).toEqual([expect.stringContaining('Await the write'), ['next']]);
+  await expect(finish(second)).rejects.toThrow('its caller has rolled back');
+});
+
+it("fails the outer write if a nested one's rollback has undone its statement", async () => {
+  const outer = fencedWrite(database.pool(), fence(1), async (sql) => {
+    const finish = await startWrite(sql);
+    await insert(sql, 'beside');
+    await finish(planned).catch(String);
+  });
+  await expect(outer).rejects.toThrow('has undone other statements');
+  expect(await database.notes()).toEqual([]);
+});
