@@ -1,5 +1,6 @@
 // @module-tag postgres
 // A fenced write in an open transaction whose owner goes on without it.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { Client } from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { fencedWrite, type SqlRunner } from '@latchkey/sdk';
@@ -48,6 +49,7 @@ async function startWrite(sql: SqlRunner) {
   return (end: (same: SqlRunner) => unknown) => (rest.resolve(end), writing);
 }
 
+const outside = AsyncLocalStorage.snapshot();
 const second = (sql: SqlRunner) => insert(sql, 'second');
 
 const CONNECTIONS = { 'a pg client': ownClient, 'an older pg client': olderClient, 'a query runner': ownRunner };
@@ -101,6 +103,15 @@ describe.each(Object.entries(CONNECTIONS))('on %s', (_, connect) => {
     expect(await database.notes()).toEqual(['next']);
   });
 
+  it("commits no half of a write's own transaction", async () => {
+    const { sql, commit, rollback } = await connect();
+    const finish = await startWrite(sql);
+    await expect(commit()).rejects.toThrow('cannot commit while a fenced write runs');
+    await rollback();
+    await expect(finish(second)).rejects.toThrow('its caller has rolled back');
+    expect(await database.notes()).toEqual([]);
+  });
+
   it('commits a write that has ended, with the statements beside it', async () => {
     const { sql, begin, commit } = await connect();
     await begin();
@@ -135,6 +146,29 @@ it('ends the transaction of a refused commit, because the client may go back to 
   await insert(client, 'next');
   expect([String(error), await database.notes()]).toEqual([expect.stringContaining('Await the write'), ['next']]);
   await expect(finish(second)).rejects.toThrow('its caller has rolled back');
+});
+
+it("lets a callback of pg commit a write's own transaction while another write is queued", async () => {
+  const client = await database.client();
+  let queued: Promise<unknown> | undefined;
+  await fencedWrite(client, fence(1), async (same) => {
+    await insert(same, 'first');
+    const committed = new Promise((resolve) => same.query('SELECT 1', () => resolve(same.query('COMMIT'))));
+    queued = outside(() => fencedWrite(client, fence(1), second));
+    await committed;
+  });
+  await queued;
+  expect(await database.notes()).toEqual(['first', 'second']);
+});
+
+it('leaves a runner usable after a stopped write has tried to begin a transaction', async () => {
+  const { sql, begin, rollback } = await ownRunner();
+  await begin();
+  const finish = await startWrite(sql);
+  await rollback();
+  await expect(finish(() => sql.manager.transaction(second))).rejects.toThrow('its caller has rolled back');
+  await fencedWrite(sql, fence(1), (same) => insert(same, 'next'));
+  expect(await database.notes()).toEqual(['next']);
 });
 
 it("fails the outer write if a nested one's rollback has undone its statement", async () => {

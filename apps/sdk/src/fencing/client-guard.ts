@@ -5,9 +5,13 @@ type Send = (...args: unknown[]) => unknown;
 type Guard = { isActive: boolean; readonly covered: PropertyDescriptor | undefined };
 
 /** The first word of a statement, after any comments, and whether it is followed by the TO of a savepoint. */
-const COMMAND = /^(?:\s|--.*\n|\/\*(?:[^*]|\*(?!\/))*\*\/)*(\w+)(\s+(?:\w+\s+)?TO\b)?/i;
+const COMMAND = /^(?:\s|--.*[\n\r]|\/\*(?:[^*]|\*(?!\/))*\*\/)*(\w+)(\s+(?:\w+\s+)?TO\b)?/i;
 
 const guards = new WeakMap<object, Guard>();
+
+/** Not `client.query`, for which the proxy of a tracer returns a new function that calls the guard. */
+const ownQuery = (client: SqlRunner): PropertyDescriptor | undefined =>
+  Object.getOwnPropertyDescriptor(client, 'query');
 
 /** @param statement its text, or the first argument of `query` */
 export function commandOf(statement: unknown): 'commit' | 'rollback' | 'rollback to' | null {
@@ -22,11 +26,15 @@ export function commandOf(statement: unknown): 'commit' | 'rollback' | 'rollback
  * @returns the function that ends this
  */
 export function guardClient(client: SqlRunner, handle: (send: Send, args: unknown[]) => unknown): () => void {
-  const guard = { isActive: true, covered: Object.getOwnPropertyDescriptor(client, 'query') };
-  const send: Send = Object(client).query.bind(client);
-  const query: Send = (...args) => (guard.isActive ? handle(send, args) : send(...args));
+  const guard = { isActive: true, covered: ownQuery(client) };
+  const method: unknown = guard.covered === undefined ? Object.getPrototypeOf(client)?.query : guard.covered.value;
+  if (typeof method !== 'function') return () => undefined;
+  function query(this: unknown, ...args: unknown[]): unknown {
+    const send: Send = Object(method).bind(this);
+    return guard.isActive ? handle(send, args) : send(...args);
+  }
   guards.set(query, guard);
-  Object.assign(client, { query });
+  Reflect.defineProperty(client, 'query', { value: query, writable: true, configurable: true });
   return () => {
     guard.isActive = false;
     removeEnded(client);
@@ -35,7 +43,7 @@ export function guardClient(client: SqlRunner, handle: (send: Send, args: unknow
 
 /** Guards can end in any order, and must not pile up on a pool's client. A wrapper of the application stays on top. */
 function removeEnded(client: SqlRunner): void {
-  const top = guards.get(Reflect.get(client, 'query'));
+  const top = guards.get(ownQuery(client)?.value);
   if (top === undefined || top.isActive) return;
   if (top.covered === undefined) Reflect.deleteProperty(client, 'query');
   else Object.defineProperty(client, 'query', top.covered);

@@ -1,6 +1,6 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { beginWrite, watchClient, watchRunner, type Watch } from './open-writes.js';
+import { noteSavepoint, watchClient, watchRunner, type Watch } from './open-writes.js';
 import type { SqlRunner } from './sql-runner.js';
 import { isStartersTransaction } from './starters-transactions.js';
 import { TransactionEnd } from './transaction-end.js';
@@ -155,7 +155,6 @@ function plainConnection(
     watch: isPgClient(sql) ? watchClient : undefined,
     async begin(isNested) {
       if (isNested || (await isOpen())) return savepoint(sql);
-      beginWrite('transaction');
       await sql.query('BEGIN');
       return { isInherited: false, commit: () => send(sql, 'COMMIT'), rollback: () => send(sql, 'ROLLBACK') };
     },
@@ -167,7 +166,7 @@ const send = async (sql: SqlRunner, text: string): Promise<unknown> => sql.query
 
 /** Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success. */
 async function savepoint(sql: SqlRunner): Promise<Transaction> {
-  const noteRollback = beginWrite('savepoint');
+  const noteRollback = noteSavepoint();
   await sql.query('SAVEPOINT latchkey_fence');
   const commit = (): Promise<unknown> => send(sql, 'RELEASE SAVEPOINT latchkey_fence');
   const rollback = (): Promise<unknown> =>
@@ -235,7 +234,6 @@ function typeOrmConnection(runner: QueryRunner, client: SqlRunner, dataSource: D
     async begin() {
       // Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success.
       if (runner.isTransactionActive) return savepoint(runner);
-      beginWrite('transaction');
       await runner.startTransaction().catch(async (error: unknown) => {
         // A subscriber can throw after the transaction has begun.
         await runner.rollbackTransaction().catch(() => undefined);

@@ -1,6 +1,6 @@
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { detached } from '../locks/call-chain.js';
-import { FakePool, FakePostgres, FENCE, planned } from '../test-support/fake-postgres.js';
+import { FakeClient, FakePool, FakePostgres, FENCE, planned } from '../test-support/fake-postgres.js';
 import { FakeDataSource, type FakeQueryRunner } from '../test-support/fake-typeorm.js';
 import { connectionSource } from './connections.js';
 import { fencedWrite } from './fence-guard.js';
@@ -17,9 +17,9 @@ beforeEach(async () => {
 const write = (sql: SqlRunner) => sql.query('WRITE');
 
 /** Returns the function that lets the callback go on with `last`. */
-async function startWrite() {
+async function startWrite(connection: SqlRunner = runner) {
   const [started, last] = [Promise.withResolvers<void>(), Promise.withResolvers<() => unknown>()];
-  const writing = fencedWrite(runner, FENCE, async (sql) => {
+  const writing = fencedWrite(connection, FENCE, async (sql) => {
     await write(sql);
     started.resolve();
     return (await last.promise)();
@@ -66,6 +66,101 @@ it('allows the commit after a savepoint was refused', async () => {
   await expect(writing).rejects.toThrow('planned');
   await beside;
   await expect(runner.commitTransaction()).resolves.toBeUndefined();
+});
+
+it("refuses a callback's commit of its caller's transaction", async () => {
+  const finish = await startWrite();
+  await expect(finish(() => runner.commitTransaction())).rejects.toThrow('while a fenced write runs');
+});
+
+describe('on a pg client', () => {
+  let client: FakeClient;
+  beforeEach(async () => {
+    await (client = new FakeClient(database)).query('BEGIN');
+    database.log.length = 0;
+  });
+
+  it('rolls back at a refused commit, and sends nothing more for running and queued writes', async () => {
+    const finish = await startWrite(client);
+    const queued = fencedWrite(client, FENCE, write);
+    await expect(client.query('COMMIT')).rejects.toThrow('while a fenced write runs');
+    await client.query('BEGIN');
+    await client.query('COMMIT');
+    await expect(finish(() => write(client))).rejects.toThrow('its caller has rolled back');
+    await expect(queued).rejects.toThrow('its caller has rolled back');
+    expect(database.commands).toMatch(/WRITE, ROLLBACK, BEGIN, COMMIT$/);
+    expect(Object.hasOwn(client, 'query')).toBe(false);
+  });
+
+  it('takes the rollback of a stopped write for no loss in the next transaction', async () => {
+    const finish = await startWrite(client);
+    await write(client);
+    await client.query('ROLLBACK');
+    await client.query('BEGIN');
+    await expect(finish(String)).rejects.toThrow('its caller has rolled back');
+    await expect(client.query('COMMIT')).resolves.toEqual({ command: 'COMMIT' });
+  });
+
+  it.each(['COMMIT', 'ROLLBACK'])('lets the callback send %s, and then leaves the client alone', async (text) => {
+    const finish = await startWrite(client);
+    await write(client);
+    await expect(finish(() => client.query(text))).rejects.toThrow(/3B001|rolled back before/);
+    expect([database.log.includes(text), Object.hasOwn(client, 'query')]).toEqual([true, false]);
+  });
+
+  it.each([
+    ['a rollback', () => client.query('ROLLBACK')],
+    ['a statement that it has not seen', () => FakeClient.prototype.query.call(client, 'ROLLBACK')],
+  ])('forgets lost statements after %s', async (_, end) => {
+    const finish = await startWrite(client);
+    await write(client);
+    await expect(finish(planned)).rejects.toThrow('planned');
+    await end();
+    await client.query('BEGIN');
+    await expect(client.query('COMMIT')).resolves.toEqual({ command: 'COMMIT' });
+  });
+
+  it('remembers lost statements while their transaction is open', async () => {
+    const finish = await startWrite(client);
+    await write(client);
+    await expect(finish(planned)).rejects.toThrow('planned');
+    await write(client);
+    await expect(client.query('COMMIT')).rejects.toThrow('has undone other statements');
+    expect(Object.hasOwn(client, 'query')).toBe(false);
+  });
+
+  it("refuses a commit from another connection's write while one is queued", async () => {
+    const outer = fencedWrite(new FakePool(database), FENCE, async (_sql) => {
+      const queued = fencedWrite(client, FENCE, write);
+      return Promise.allSettled([client.query('COMMIT'), queued]);
+    });
+    expect((await outer).map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+  });
+
+  it('does not count the statements that were sent while a write was queued', async () => {
+    const failing = fencedWrite(client, FENCE, (_sql) => planned());
+    await Promise.allSettled([write(client), failing]);
+    await expect(client.query('COMMIT')).resolves.toEqual({ command: 'COMMIT' });
+  });
+
+  it("counts what pg's callback sends as the write's own", async () => {
+    const send = client.query.bind(client);
+    const answer = Promise.withResolvers<() => void>();
+    client.query = async (text, values) =>
+      typeof values === 'function' ? answer.resolve(Object(values)) : send(text, values);
+    const failing = fencedWrite(client, FENCE, (sql) =>
+      new Promise(
+        (resolve) =>
+          void sql.query(
+            'READ',
+            Object(() => resolve(write(sql))),
+          ),
+      ).then(planned),
+    );
+    (await answer.promise)();
+    await expect(failing).rejects.toThrow('planned');
+    await expect(client.query('COMMIT')).resolves.toEqual({ command: 'COMMIT' });
+  });
 });
 
 it("gives a detached task the pool of a DataSource that shows its starter's transaction", () => {

@@ -1,6 +1,7 @@
 // Protects a caller's transaction from a fenced write that runs beside its other statements.
 // The caller may not know that the write has joined it, because a library can pass the transaction in the async context.
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { EventEmitter } from 'node:events';
 import { commandOf, guardClient, refuseStatement } from './client-guard.js';
 import type { SqlRunner } from './sql-runner.js';
 
@@ -11,14 +12,14 @@ const UNDONE = 'because the rollback of a fenced write has undone other statemen
 type Write = {
   /** Unless it has taken one from a pool. */
   connection?: SqlRunner;
-  state: 'queued' | 'begun' | 'undone' | 'abandoned';
+  state: 'running' | 'undone' | 'abandoned';
   /** Its savepoint also covers whatever others send on that connection meanwhile. */
   coversOthers: boolean;
 };
 /** Begins to check the statements of a connection, and returns the function that ends this. */
 export type Watch = (connection: SqlRunner) => () => void;
 /** The writes with a say in a connection's statements. Thousands may be queued, which only the end of a transaction concerns. */
-type Watched = { readonly all: Set<Write>; readonly begun: Set<Write>; readonly stop: () => void };
+type Watched = { readonly all: Set<Write>; readonly inSavepoint: Set<Write>; readonly stop: () => void };
 
 const enclosingWrites = new AsyncLocalStorage<readonly Write[]>();
 const running = new WeakSet<Write>();
@@ -29,7 +30,7 @@ const currentWrite = (): Write => Object(ownWrites().at(-1));
 
 /** Marks the statements of one call as its own. */
 export function asWrite<Result>(call: () => Promise<Result>): Promise<Result> {
-  const write: Write = { state: 'queued', coversOthers: false };
+  const write: Write = { state: 'running', coversOthers: false };
   running.add(write);
   return enclosingWrites.run([...ownWrites(), write], call).finally(() => {
     running.delete(write);
@@ -39,26 +40,23 @@ export function asWrite<Result>(call: () => Promise<Result>): Promise<Result> {
 
 /** Refuses the connection's commit from now on, and lets its rollback stop the current write. */
 export function joinConnection(connection: SqlRunner, watch: Watch): void {
-  const known = watched.get(connection) ?? { all: new Set(), begun: new Set(), stop: watch(connection) };
+  const known = watched.get(connection) ?? { all: new Set(), inSavepoint: new Set(), stop: watch(connection) };
   known.all.add(Object.assign(currentWrite(), { connection }));
   watched.set(connection, known);
 }
 
-/** Call it before the write's first statement. Returns the function that notes a rollback to its savepoint. */
-export function beginWrite(kind: 'transaction' | 'savepoint'): () => void {
+/** Notes that the current write sets its savepoint. Returns the function that notes a rollback to it. */
+export function noteSavepoint(): () => void {
   const write = currentWrite();
-  if (write.state === 'abandoned') throw abandonedError();
-  write.state = 'begun';
-  if (kind === 'transaction') forget(write);
-  else watched.get(Object(write.connection))?.begun.add(write);
+  watched.get(Object(write.connection))?.inSavepoint.add(write);
   return () => {
-    if (write.state === 'begun' && write.coversOthers) write.state = 'undone';
+    if (write.state === 'running' && write.coversOthers) write.state = 'undone';
   };
 }
 
 function forget(write: Write): void {
   const known = watched.get(Object(write.connection));
-  known?.begun.delete(write);
+  known?.inSavepoint.delete(write);
   known?.all.delete(write);
   if (known?.all.size !== 0) return;
   watched.delete(Object(write.connection));
@@ -74,11 +72,14 @@ function checkStatement(connection: object, statement: unknown, callbackMayCommi
   if (known === undefined) return;
   const senders = ownWrites().filter((write) => write.connection === connection);
   // It would run without a fence, or in the transaction of the connection's next user.
-  if (senders.some(({ state }) => state === 'abandoned')) throw abandonedError();
+  if (senders.some(({ state }) => state === 'abandoned'))
+    throw new Error(
+      'the fenced write was stopped, because its caller has rolled back the transaction. Await the write',
+    );
   const command = commandOf(statement);
   const ends = command === 'commit' || command === 'rollback';
   // The write whose turn it is may end a transaction of its own.
-  for (const write of ends && senders.length === 0 ? known.all : known.begun) {
+  for (const write of ends && senders.length === 0 ? known.all : known.inSavepoint) {
     const { state } = write;
     if (state === 'abandoned') continue;
     const isOwn = senders.includes(write);
@@ -92,12 +93,15 @@ function checkStatement(connection: object, statement: unknown, callbackMayCommi
   }
 }
 
-const abandonedError = (): Error =>
-  new Error('the fenced write was stopped, because its caller has rolled back the transaction. Await the write');
-
 const SUBSCRIBER = {
   beforeQuery({ queryRunner, query }: { readonly queryRunner: object; readonly query: string }): void {
-    checkStatement(queryRunner, query, false);
+    try {
+      checkStatement(queryRunner, query, false);
+    } catch (error) {
+      // TypeORM sets this before it sends the statement.
+      if (query === 'START TRANSACTION') Object.assign(queryRunner, { isTransactionActive: false });
+      throw error;
+    }
   },
 };
 
@@ -109,11 +113,15 @@ export const watchRunner =
     return () => undefined;
   };
 
-export const watchClient: Watch = (client) =>
-  guardClient(client, (send, args) => {
-    // A text of several statements can end the transaction too.
-    if (Object(client).getTransactionStatus?.() === 'I')
-      for (const write of watched.get(client)?.begun ?? []) if (write.state === 'undone') forget(write);
+export const watchClient: Watch = (client) => {
+  // A text of several statements can end the transaction too.
+  const onReady = ({ status }: { readonly status: string }): void => {
+    if (status !== 'I') return;
+    for (const write of watched.get(client)?.inSavepoint ?? []) if (write.state === 'undone') forget(write);
+  };
+  const { connection } = Object(client);
+  const messages = connection instanceof EventEmitter ? connection.prependListener('readyForQuery', onReady) : null;
+  const stopGuarding = guardClient(client, (send, args) => {
     try {
       checkStatement(client, args[0], true);
     } catch (error) {
@@ -123,3 +131,8 @@ export const watchClient: Watch = (client) =>
     // `pg` calls back in the context of the connection.
     return send(...args.map((each) => (typeof each === 'function' ? AsyncLocalStorage.bind(Object(each)) : each)));
   });
+  return () => {
+    stopGuarding();
+    messages?.off('readyForQuery', onReady);
+  };
+};
