@@ -33,9 +33,10 @@ describe('a fenced write that reports success was fenced', () => {
     const write = fencedWrite(await database.client(), fence(1), async (db) => {
       await db.query('COMMIT');
       await overtake();
-      await insert(db, 'stale');
+      await insert(db, 'stale').catch(String);
     });
     await expect(write).rejects.toThrow(StaleFencingTokenError);
+    expect(await database.notes()).toEqual([]);
   });
 
   it("after a rollback to a savepoint of the caller's transaction", async () => {

@@ -51,13 +51,12 @@ async function connect(source, { sdk, pg, DataSource, url }) {
   const queryRunner = dataSource.createQueryRunner();
   const sql = { pool, client, dataSource, queryRunner }[source];
   const close = () => Promise.all([...[client, rival, observer, pool].map((each) => each.end()), dataSource.destroy()]);
-  return { sdk, sql, rival, observer, close };
+  return { sdk, sql, isPool: sql === pool || sql === dataSource, rival, observer, close };
 }
 
 class Run {
   written = 0;
   sent = [];
-  isLent = false;
   isRacing = false;
   hasSettled = false;
   /** @type {Promise<void> | null} The rival's transaction, once it has begun. */
@@ -70,7 +69,6 @@ class Run {
   async check(steps) {
     const { sdk, sql, observer } = this.world;
     const body = async (db) => {
-      this.isLent = db !== sql;
       for (const each of steps) await this.take(each, db);
     };
     const [{ status, reason }] = await Promise.allSettled([sdk.fencedWrite(sql, this.fence, body)]);
@@ -82,7 +80,7 @@ class Run {
     const order = rows.map(({ token }) => token).join('');
     if (outcome === 'resolved') assert.doesNotMatch(order, /21/, 'a stale write reported success');
     // After the callback's own commit, a waiting rival can come between a check and its statement. The call then rejects.
-    if (this.isLent && !(this.isRacing && this.sent.length > 0))
+    if (this.world.isPool && !(this.isRacing && this.sent.length > 0))
       assert.doesNotMatch(order, /21/, 'a stale write went through the lent connection');
     if (outcome === 'stale') assert.match(order, /2/, 'the highest token was refused');
     if (outcome === 'resolved' && !this.sent.includes('ROLLBACK') && !this.sent.includes('SELECT 1 / 0'))

@@ -112,6 +112,29 @@ describe.each(Object.entries(CONNECTIONS))('on %s', (_, connect) => {
     expect(await database.notes()).toEqual([]);
   });
 
+  it('ends the transaction at a refused commit, because the connection may go back to its pool', async () => {
+    const { sql, begin, commit } = await connect();
+    await begin();
+    const finish = await startWrite(sql);
+    await expect(commit()).rejects.toThrow('Await the write');
+    await insert(sql, 'next');
+    expect(await database.notes()).toEqual(['next']);
+    await expect(finish(second)).rejects.toThrow('its caller has rolled back');
+  });
+
+  it('refuses what a branch of a failed callback sends later', async () => {
+    const { sql } = await connect();
+    const failed = Promise.withResolvers<void>();
+    let late: Promise<unknown> | undefined;
+    const failing = fencedWrite(sql, fence(1), (same) =>
+      Promise.all([(late = failed.promise.then(() => second(same))), planned()]),
+    );
+    await expect(failing).rejects.toThrow('planned');
+    failed.resolve();
+    await expect(late).rejects.toThrow('the fenced transaction has ended');
+    expect(await database.notes()).toEqual([]);
+  });
+
   it('commits a write that has ended, with the statements beside it', async () => {
     const { sql, begin, commit } = await connect();
     await begin();
@@ -138,7 +161,7 @@ it("takes the statements in the callbacks of pg for the write's own, and leaves 
   ]);
 });
 
-it('ends the transaction of a refused commit, because the client may go back to its pool', async () => {
+it('refuses a commit that has a callback', async () => {
   const client = await database.client();
   await client.query('BEGIN');
   const finish = await startWrite(client);
@@ -169,6 +192,28 @@ it('leaves a runner usable after a stopped write has tried to begin a transactio
   await expect(finish(() => sql.manager.transaction(second))).rejects.toThrow('its caller has rolled back');
   await fencedWrite(sql, fence(1), (same) => insert(same, 'next'));
   expect(await database.notes()).toEqual(['next']);
+});
+
+it('joins a transaction whose BEGIN has no response yet', async () => {
+  const client = await database.client();
+  await Promise.all([client.query('BEGIN'), fencedWrite(client, fence(1), second)]);
+  await client.query('ROLLBACK');
+  expect(await database.notes()).toEqual([]);
+});
+
+it('refuses the commit after the rollback of a write has timed out', async () => {
+  const client = await database.client();
+  await client.query('BEGIN');
+  const blocker = await database.client();
+  await blocker.query('SELECT pg_advisory_lock(1)');
+  const { connectionParameters } = Object(client);
+  const finish = await startWrite(client);
+  connectionParameters.query_timeout = 50;
+  await expect(finish((same) => same.query('SELECT pg_advisory_xact_lock(1)'))).rejects.toThrow('timeout');
+  connectionParameters.query_timeout = false;
+  await blocker.query('SELECT pg_advisory_unlock(1)');
+  await expect(client.query('COMMIT')).rejects.toThrow('has failed');
+  expect(await database.notes()).toEqual([]);
 });
 
 it("fails the outer write if a nested one's rollback has undone its statement", async () => {

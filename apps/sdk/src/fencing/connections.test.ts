@@ -11,7 +11,7 @@ import {
 import { FakeDataSource, repositoryOf } from '../test-support/fake-typeorm.js';
 import { connectionSource } from './connections.js';
 import { fencedWrite, StaleFencingTokenError } from './fence-guard.js';
-import type { SqlRunner } from './sql-runner.js';
+import { originalOf, type SqlRunner } from './sql-runner.js';
 
 const warnings = catchWarnings();
 let database: FakePostgres;
@@ -123,7 +123,7 @@ describe('with TypeORM', () => {
 
   it('the callback gets the QueryRunner that was passed, and otherwise the manager', async () => {
     const runner = newRunner();
-    const given = (sql: SqlRunner) => fencedWrite(sql, FENCE, (client) => Promise.resolve(client));
+    const given = (sql: SqlRunner) => fencedWrite(sql, FENCE, async (client) => originalOf(client));
     expect(await given(runner)).toBe(runner);
     expect(await given(repositoryOf(runner.manager))).toBe(runner.manager);
   });

@@ -146,7 +146,7 @@ function watched(connection: Pooled, pgClient: () => unknown, pool: SqlRunner): 
 
 function plainConnection(
   sql: SqlRunner,
-  isOpen: () => boolean | Promise<boolean> = () => hasTransaction(sql),
+  isOpen: () => boolean | Promise<boolean> = () => willHaveTransaction(sql),
 ): Connection {
   return {
     sql,
@@ -184,6 +184,10 @@ export async function hasTransaction(sql: SqlRunner & { getTransactionStatus?():
   if (status === 'I' || status === 'T') throw unknownObject();
   return false;
 }
+
+/** The status that `pg` reports is old while a statement is under way, which may be a BEGIN. */
+const willHaveTransaction = async (sql: SqlRunner): Promise<boolean> =>
+  Object(sql).readyForQuery === false ? (await transactionStatus(sql)) === 'T' : hasTransaction(sql);
 
 export const unknownObject = (): InvalidArgumentError =>
   new InvalidArgumentError(

@@ -7,9 +7,9 @@ import { unlessAborted } from '../waiting/races.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
 import { connectionSource, unknownObject } from './connections.js';
 import { checkAgain, raiseFence, type Fence } from './fence-check.js';
-import { duringLoan, lend, newLoan } from './lent-client.js';
+import { duringLoan, endingLoan, lend, newLoan } from './lent-client.js';
 import { enclosingConnection, inFrame, openFrames, take, type Taken } from './nesting.js';
-import { asWrite } from './open-writes.js';
+import { asWrite, noteFailedRollback } from './open-writes.js';
 import { limitingWait, type PoolWait } from './pool-wait.js';
 import type { SqlRunner } from './sql-runner.js';
 import {
@@ -71,7 +71,7 @@ async function runTransaction<Result>(
     // After the check, so that an overtaken holder learns that its token is stale.
     ended?.throwIfAborted();
     result = await (connection.pool === null
-      ? callOnOwn(connection, run, ended)
+      ? callOnOwn(connection, connection.isOwnObject ? run : endingLoan(run), ended)
       : callOnLent(connection, fence, run, ended));
     refuseLazy(result);
     ended?.throwIfAborted();
@@ -98,7 +98,7 @@ function callOnLent<Result>(
 }
 
 /**
- * The caller's own connection cannot be taken from `write`, and after a rollback it would write without a fence. So the end of the
+ * `write` can reach the caller's own connection without its parameter, and after a rollback it would write without a fence. So the end of the
  * hold makes the transaction fail, which unlocks the row, and the call goes on waiting.
  */
 async function callOnOwn<Result>(
@@ -129,8 +129,9 @@ async function beginAndCheck(connection: Taken, fence: Fence, { hold, others }: 
   });
   const rollback = async (): Promise<void> => {
     // The error that matters is the first one; a connection that cannot roll back is broken anyway.
-    const [{ status }] = await Promise.allSettled([transaction.rollback()]);
-    await connection.release(status === 'rejected');
+    const [outcome] = await Promise.allSettled([transaction.rollback()]);
+    if (outcome.status === 'rejected') noteFailedRollback(outcome.reason);
+    await connection.release(outcome.status === 'rejected');
   };
   const fail = async (error: unknown): Promise<never> => {
     await rollback();

@@ -3,14 +3,16 @@ import { warnOnce } from '../options/option-warnings.js';
 import { refuse } from './client-guard.js';
 import type { Connection } from './connections.js';
 import { checkAgain, type Fence } from './fence-check.js';
-import { ORIGINALS, type SqlRunner } from './sql-runner.js';
+import { ORIGINALS, originalOf, type SqlRunner } from './sql-runner.js';
 import { isInFailedTransaction } from './transaction-state.js';
 
 // Captured at import, so that a test's fake timers do not hide the warning.
 const { setImmediate } = timers;
 
-/** The state of a connection that the callback of `fencedWrite` has borrowed from a pool. */
+/** The state of a connection that the callback of `fencedWrite` has borrowed. */
 export type Loan = {
+  /** The caller's own connection is the caller's to release. */
+  readonly mayRelease?: boolean;
   isUsed: boolean;
   hasEnded: boolean;
   /** Null to send the statement at once. Otherwise it waits for this check. */
@@ -52,6 +54,14 @@ export async function duringLoan<Result>(loan: Loan, write: () => Promise<Result
   }
 }
 
+/** Lends the caller's own connection, so that a branch of `write` which outlives it cannot write without the fence. */
+export const endingLoan =
+  <Result>(write: (client: SqlRunner) => Promise<Result>) =>
+  (client: SqlRunner): Promise<Result> => {
+    const loan: Loan = { mayRelease: true, isUsed: false, hasEnded: false, beforeStatement: () => null };
+    return write(lend(client, loan)).finally(() => (loan.hasEnded = true));
+  };
+
 /** The client, except that it records its use, cannot be released, and refuses statements once the loan has ended. */
 export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlRunner>()): SqlRunner {
   const send = (args: Parameters<SqlRunner['query']>): unknown =>
@@ -65,7 +75,7 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
         (error: unknown) => refuse(args, error),
       );
     },
-    release: (): Promise<void> => Promise.resolve(),
+    ...(loan.mayRelease === true ? {} : { release: (): Promise<void> => Promise.resolve() }),
   };
   const proxy = new Proxy(client, {
     get(_, name): unknown {
@@ -80,7 +90,7 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
     set: (_, name, value) => Reflect.set(Object.hasOwn(own, name) ? own : client, name, value),
   });
   lent.set(client, proxy);
-  ORIGINALS.set(proxy, client);
+  ORIGINALS.set(proxy, originalOf(client));
   return proxy;
 }
 
@@ -89,5 +99,5 @@ const isIdle = (client: SqlRunner): boolean => Object(client).getTransactionStat
 
 const endedError = (): Error =>
   new Error(
-    'the statement was not sent: the fenced transaction has ended, with its callback or its lock. Await every statement in the callback, and begin no transaction there',
+    'the statement was not sent: the fenced transaction has ended, with its callback or its lock, or its caller has rolled back. Await the call and every statement in its callback, and begin no transaction there',
   );

@@ -28,13 +28,22 @@ async function startWrite(connection: SqlRunner = runner) {
   return (end: () => unknown) => (last.resolve(end), writing);
 }
 
-it('refuses the commit only while a write runs', async () => {
-  const finish = await startWrite();
-  await write(runner);
-  await expect(runner.commitTransaction()).rejects.toThrow('cannot commit while a fenced write runs');
-  await finish(String);
+it('refuses the commit only while a write runs, and rolls back then', async () => {
+  await fencedWrite(runner, FENCE, write);
   await runner.commitTransaction();
-  expect(database.states).toEqual(['committed']);
+  await runner.startTransaction();
+  const finish = await startWrite();
+  await expect(runner.commitTransaction()).rejects.toThrow('cannot commit while a fenced write runs');
+  await expect(finish(() => write(runner))).rejects.toThrow('its caller has rolled back');
+  expect([database.states, runner.isTransactionActive]).toEqual([['committed', 'aborted'], true]);
+});
+
+it('lets a stopped write begin no transaction', async () => {
+  const finish = await startWrite();
+  await runner.rollbackTransaction();
+  runner.isTransactionActive = true;
+  await expect(finish(() => runner.query('START TRANSACTION'))).rejects.toThrow('its caller has rolled back');
+  expect(runner.isTransactionActive).toBe(false);
 });
 
 it('refuses the commit of a transaction that has lost a statement, but not that of the next', async () => {
@@ -71,6 +80,7 @@ it('allows the commit after a savepoint was refused', async () => {
 it("refuses a callback's commit of its caller's transaction", async () => {
   const finish = await startWrite();
   await expect(finish(() => runner.commitTransaction())).rejects.toThrow('while a fenced write runs');
+  expect(database.states).toEqual(['in progress']);
 });
 
 describe('on a pg client', () => {
@@ -127,6 +137,33 @@ describe('on a pg client', () => {
     await write(client);
     await expect(client.query('COMMIT')).rejects.toThrow('has undone other statements');
     expect(Object.hasOwn(client, 'query')).toBe(false);
+  });
+
+  it.each([
+    [undefined, 'rejected'],
+    ['3B001', 'fulfilled'],
+  ])('after a rollback that failed with the code %s, the commit is %s', async (code, status) => {
+    database.script['ROLLBACK TO SAVEPOINT latchkey_fence'] = () =>
+      Promise.reject(Object.assign(new Error(), { code }));
+    await expect(fencedWrite(client, FENCE, (_sql) => planned())).rejects.toThrow('planned');
+    expect(await Promise.allSettled([client.query('COMMIT')])).toMatchObject([{ status }]);
+    expect([Object.hasOwn(client, 'query'), client.connection.listenerCount('readyForQuery')]).toEqual([false, 0]);
+  });
+
+  it('asks Postgres for its status only while it is busy', async () => {
+    for (const readyForQuery of [true, false])
+      await fencedWrite(Object.assign(client, { readyForQuery }), FENCE, write);
+    await client.query('COMMIT');
+    await fencedWrite(client, FENCE, write);
+    expect(database.log.filter((name) => /^(status|SAVEPOINT|BEGIN)/.test(name)).join()).toBe(
+      'SAVEPOINT latchkey_fence,status?,SAVEPOINT latchkey_fence,status?,BEGIN',
+    );
+  });
+
+  it('lends it only until the callback ends, and leaves its release alone', async () => {
+    const given = await fencedWrite(client, FENCE, async (sql) => sql);
+    await expect(write(given)).rejects.toThrow('the statement was not sent');
+    expect(given.release).toBe(client.release);
   });
 
   it("refuses a commit from another connection's write while one is queued", async () => {

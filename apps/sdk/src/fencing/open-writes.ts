@@ -5,27 +5,39 @@ import { EventEmitter } from 'node:events';
 import { commandOf, guardClient, refuseStatement } from './client-guard.js';
 import type { SqlRunner } from './sql-runner.js';
 
-const RUNNING = 'while a fenced write runs in it';
-const UNDONE = 'because the rollback of a fenced write has undone other statements';
+const AWAIT = 'Await the write before the next statement, or start it outside that transaction';
+const OBJECTIONS = {
+  running: `while a fenced write runs in it. ${AWAIT}`,
+  undone: `because the rollback of a fenced write has undone other statements. ${AWAIT}`,
+  stuck: 'because the rollback of a fenced write has failed',
+};
 
 /** A call of `fencedWrite`. */
 type Write = {
   /** Unless it has taken one from a pool. */
   connection?: SqlRunner;
-  state: 'running' | 'undone' | 'abandoned';
+  state: keyof typeof OBJECTIONS | 'abandoned';
   /** Its savepoint also covers whatever others send on that connection meanwhile. */
   coversOthers: boolean;
 };
 /** Begins to check the statements of a connection, and returns the function that ends this. */
 export type Watch = (connection: SqlRunner) => () => void;
-/** The writes with a say in a connection's statements. Thousands may be queued, which only the end of a transaction concerns. */
-type Watched = { readonly all: Set<Write>; readonly inSavepoint: Set<Write>; readonly stop: () => void };
+/** The writes with a say in a connection's statements. */
+type Watched = {
+  /** Thousands may be queued, which only the end of a transaction concerns. */
+  readonly all: Set<Write>;
+  /** Those with a savepoint, or with a failed rollback. */
+  readonly covering: Set<Write>;
+  readonly stop: () => void;
+};
 
 const enclosingWrites = new AsyncLocalStorage<readonly Write[]>();
 const running = new WeakSet<Write>();
 const watched = new WeakMap<object, Watched>();
 
 const ownWrites = (): readonly Write[] => enclosingWrites.getStore()?.filter((each) => running.has(each)) ?? [];
+const outlivesCall = ({ state }: Write): boolean => state === 'undone' || state === 'stuck';
+const sendersOn = (connection: object): Write[] => ownWrites().filter((write) => write.connection === connection);
 const currentWrite = (): Write => Object(ownWrites().at(-1));
 
 /** Marks the statements of one call as its own. */
@@ -34,13 +46,13 @@ export function asWrite<Result>(call: () => Promise<Result>): Promise<Result> {
   running.add(write);
   return enclosingWrites.run([...ownWrites(), write], call).finally(() => {
     running.delete(write);
-    if (write.state !== 'undone') forget(write);
+    if (!outlivesCall(write)) forget(write);
   });
 }
 
 /** Refuses the connection's commit from now on, and lets its rollback stop the current write. */
 export function joinConnection(connection: SqlRunner, watch: Watch): void {
-  const known = watched.get(connection) ?? { all: new Set(), inSavepoint: new Set(), stop: watch(connection) };
+  const known = watched.get(connection) ?? { all: new Set(), covering: new Set(), stop: watch(connection) };
   known.all.add(Object.assign(currentWrite(), { connection }));
   watched.set(connection, known);
 }
@@ -48,15 +60,28 @@ export function joinConnection(connection: SqlRunner, watch: Watch): void {
 /** Notes that the current write sets its savepoint. Returns the function that notes a rollback to it. */
 export function noteSavepoint(): () => void {
   const write = currentWrite();
-  watched.get(Object(write.connection))?.inSavepoint.add(write);
+  cover(write);
   return () => {
     if (write.state === 'running' && write.coversOthers) write.state = 'undone';
   };
 }
 
+/** A rollback that Postgres has not answered, as after `query_timeout`, may have left half of the current write. */
+export function noteFailedRollback(error: unknown): void {
+  const write = currentWrite();
+  if (write.state !== 'running' || Object(error).code !== undefined) return;
+  write.state = 'stuck';
+  cover(write);
+}
+
+function cover(write: Write): void {
+  const known = watched.get(Object(write.connection));
+  if (known?.all.has(write) === true) known.covering.add(write);
+}
+
 function forget(write: Write): void {
   const known = watched.get(Object(write.connection));
-  known?.inSavepoint.delete(write);
+  known?.covering.delete(write);
   known?.all.delete(write);
   if (known?.all.size !== 0) return;
   watched.delete(Object(write.connection));
@@ -70,7 +95,7 @@ function forget(write: Write): void {
 function checkStatement(connection: object, statement: unknown, callbackMayCommit: boolean): void {
   const known = watched.get(connection);
   if (known === undefined) return;
-  const senders = ownWrites().filter((write) => write.connection === connection);
+  const senders = sendersOn(connection);
   // It would run without a fence, or in the transaction of the connection's next user.
   if (senders.some(({ state }) => state === 'abandoned'))
     throw new Error(
@@ -79,27 +104,27 @@ function checkStatement(connection: object, statement: unknown, callbackMayCommi
   const command = commandOf(statement);
   const ends = command === 'commit' || command === 'rollback';
   // The write whose turn it is may end a transaction of its own.
-  for (const write of ends && senders.length === 0 ? known.all : known.inSavepoint) {
+  for (const write of ends && senders.length === 0 ? known.all : known.covering) {
     const { state } = write;
     if (state === 'abandoned') continue;
     const isOwn = senders.includes(write);
     if (command === 'commit' && !(isOwn && callbackMayCommit))
-      throw new Error(
-        `the transaction cannot commit ${state === 'undone' ? UNDONE : RUNNING}. Await the write before the next statement, or start it outside that transaction`,
-      );
+      throw new Error(`the transaction cannot commit ${OBJECTIONS[state]}`);
     if (!ends) write.coversOthers ||= !isOwn;
-    else if (isOwn || state === 'undone') forget(write);
+    else if (isOwn || outlivesCall(write)) forget(write);
     else write.state = 'abandoned';
   }
 }
 
 const SUBSCRIBER = {
-  beforeQuery({ queryRunner, query }: { readonly queryRunner: object; readonly query: string }): void {
+  beforeQuery({ queryRunner, query }: { readonly queryRunner: SqlRunner; readonly query: string }): void {
     try {
       checkStatement(queryRunner, query, false);
     } catch (error) {
       // TypeORM sets this before it sends the statement.
       if (query === 'START TRANSACTION') Object.assign(queryRunner, { isTransactionActive: false });
+      // As after any commit that fails, the caller may release the runner without a rollback.
+      if (sendersOn(queryRunner).length === 0) queryRunner.query('ROLLBACK').catch(() => undefined);
       throw error;
     }
   },
@@ -117,7 +142,7 @@ export const watchClient: Watch = (client) => {
   // A text of several statements can end the transaction too.
   const onReady = ({ status }: { readonly status: string }): void => {
     if (status !== 'I') return;
-    for (const write of watched.get(client)?.inSavepoint ?? []) if (write.state === 'undone') forget(write);
+    for (const write of watched.get(client)?.covering ?? []) if (outlivesCall(write)) forget(write);
   };
   const { connection } = Object(client);
   const messages = connection instanceof EventEmitter ? connection.prependListener('readyForQuery', onReady) : null;
