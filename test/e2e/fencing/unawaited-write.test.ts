@@ -5,7 +5,7 @@ import { Client } from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { fencedWrite, type SqlRunner } from '@latchkey/sdk';
 import { planned } from '../../../apps/sdk/src/test-support/fake-postgres.js';
-import { fence, FenceDatabase, insert } from './fence-database.js';
+import { fence, FenceDatabase, insert, NOTE } from './fence-database.js';
 
 let database: FenceDatabase;
 beforeAll(async () => {
@@ -214,6 +214,30 @@ it('refuses the commit after the rollback of a write has timed out', async () =>
   await blocker.query('SELECT pg_advisory_unlock(1)');
   await expect(client.query('COMMIT')).rejects.toThrow('has failed');
   expect(await database.notes()).toEqual([]);
+});
+
+it.each([true, false])('lends a repository for one call, if it was used before: %s', async (wasUsed) => {
+  const { sql } = await ownRunner();
+  if (wasUsed) await sql.manager.getRepository(NOTE).find();
+  const lent = await fencedWrite(sql, fence(1), async ({ manager }) => {
+    await manager.save(NOTE, { text: 'first' });
+    return manager.getRepository(NOTE);
+  });
+  await expect(lent.save({ text: 'late' })).rejects.toThrow('the fenced transaction has ended');
+  await expect(lent.createQueryBuilder().delete().execute()).rejects.toThrow('the fenced transaction has ended');
+  await fencedWrite(sql, fence(1), ({ manager }) => manager.save(NOTE, { text: 'second' }));
+  await sql.manager.save(NOTE, { text: 'third' });
+  expect(await database.notes()).toEqual(['first', 'second', 'third']);
+});
+
+it("keeps a repository usable in the caller's transaction, as a lazy relation needs", async () => {
+  const found = await (
+    await database.dataSource()
+  ).transaction(async (manager) => {
+    const notes = await fencedWrite(manager, fence(1), (same) => second(same).then(() => same.getRepository(NOTE)));
+    return notes.find();
+  });
+  expect(found).toEqual([{ text: 'second' }]);
 });
 
 it("fails the outer write if a nested one's rollback has undone its statement", async () => {

@@ -7,7 +7,7 @@ import { unlessAborted } from '../waiting/races.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
 import { connectionSource, unknownObject } from './connections.js';
 import { checkAgain, raiseFence, type Fence } from './fence-check.js';
-import { duringLoan, endingLoan, lend, newLoan } from './lent-client.js';
+import { duringLoan, lend, newLoan, ownLoan } from './lent-client.js';
 import { enclosingConnection, inFrame, openFrames, take, type Taken } from './nesting.js';
 import { asWrite, noteFailedRollback } from './open-writes.js';
 import { limitingWait, type PoolWait } from './pool-wait.js';
@@ -36,6 +36,8 @@ export const OWN_TRANSACTION =
 /** A transaction in which the fence has passed. Ending it releases its connection. */
 type OpenTransaction = {
   readonly id: string | null;
+  /** For the caller's own connection. The loan lasts while its statements are fenced, which is longer in the caller's transaction. */
+  lendOwn(client: SqlRunner): SqlRunner;
   commit(): Promise<void>;
   rollback(): Promise<void>;
 };
@@ -71,7 +73,7 @@ async function runTransaction<Result>(
     // After the check, so that an overtaken holder learns that its token is stale.
     ended?.throwIfAborted();
     result = await (connection.pool === null
-      ? callOnOwn(connection, connection.isOwnObject ? run : endingLoan(run), ended)
+      ? callOnOwn(connection, (client) => run(transaction.lendOwn(client)), ended)
       : callOnLent(connection, fence, run, ended));
     refuseLazy(result);
     ended?.throwIfAborted();
@@ -127,7 +129,9 @@ async function beginAndCheck(connection: Taken, fence: Fence, { hold, others }: 
     await connection.release(true);
     throw error;
   });
+  const loan = ownLoan();
   const rollback = async (): Promise<void> => {
+    loan.hasEnded = true;
     // The error that matters is the first one; a connection that cannot roll back is broken anyway.
     const [outcome] = await Promise.allSettled([transaction.rollback()]);
     if (outcome.status === 'rejected') noteFailedRollback(outcome.reason);
@@ -157,6 +161,7 @@ async function beginAndCheck(connection: Taken, fence: Fence, { hold, others }: 
     return true;
   };
   const commit = async (): Promise<void> => {
+    loan.hasEnded = !transaction.isInherited;
     const isSameConnection = !canBeAsked || (await confirm().catch(fail));
     // A statement that was not awaited can still fail the transaction. `pg` shows that in `command`.
     const { command } = Object(await transaction.commit().catch(fail));
@@ -167,7 +172,7 @@ async function beginAndCheck(connection: Taken, fence: Fence, { hold, others }: 
         'the write may not be committed: query() ran the transaction on several connections. Pass the pool itself to fencedWrite(), or one connection',
       );
   };
-  return { id, commit, rollback };
+  return { id, lendOwn: (client) => (canBeAsked ? lend(client, loan) : client), commit, rollback };
 }
 
 function refuseRollback(): never {

@@ -43,6 +43,21 @@ describe('a lent client', () => {
     expect(borrow().lent.manager).toBeUndefined();
   });
 
+  it.each(['getRepository', 'getTreeRepository'])(
+    'lends what %s returns, and asks the manager itself',
+    async (name) => {
+      const get = vi.fn<(target: string) => object>().mockReturnValue({ query: planned });
+      const { client, lent, loan } = borrow({ [name]: get });
+      loan.hasEnded = true;
+      await expect(lent[name]('notes').query('')).rejects.toThrow('has ended');
+      expect([get.mock.contexts[0] === client, get.mock.calls, borrow().lent[name]]).toEqual([
+        true,
+        [['notes']],
+        undefined,
+      ]);
+    },
+  );
+
   it('refuses a statement after the loan in each form of pg, without a check', async () => {
     const { database, client, lent, loan } = borrow({}, UNFENCED);
     await duringLoan(loan, () => Promise.resolve());

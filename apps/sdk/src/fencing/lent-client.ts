@@ -54,15 +54,10 @@ export async function duringLoan<Result>(loan: Loan, write: () => Promise<Result
   }
 }
 
-/** Lends the caller's own connection, so that a branch of `write` which outlives it cannot write without the fence. */
-export const endingLoan =
-  <Result>(write: (client: SqlRunner) => Promise<Result>) =>
-  (client: SqlRunner): Promise<Result> => {
-    const loan: Loan = { mayRelease: true, isUsed: false, hasEnded: false, beforeStatement: () => null };
-    return write(lend(client, loan)).finally(() => (loan.hasEnded = true));
-  };
+/** A loan of the caller's own connection, so that a branch of the callback which outlives it cannot write without the fence. */
+export const ownLoan = (): Loan => ({ mayRelease: true, isUsed: false, hasEnded: false, beforeStatement: () => null });
 
-/** The client, except that it records its use, cannot be released, and refuses statements once the loan has ended. */
+/** The client, except that it records its use, cannot be released to its pool, and refuses statements once the loan has ended. */
 export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlRunner>()): SqlRunner {
   const send = (args: Parameters<SqlRunner['query']>): unknown =>
     loan.hasEnded || isIdle(client) ? refuse(args, endedError()) : client.query(...args);
@@ -77,14 +72,17 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
     },
     ...(loan.mayRelease === true ? {} : { release: (): Promise<void> => Promise.resolve() }),
   };
+  const lendToo = (value: SqlRunner | undefined): unknown => value && (lent.get(value) ?? lend(value, loan, lent));
   const proxy = new Proxy(client, {
     get(_, name): unknown {
       loan.isUsed = true;
       if (Object.hasOwn(own, name)) return Reflect.get(own, name);
       const value = Reflect.get(client, name);
+      // A manager keeps its repositories, which must not stay with one loan.
+      if (typeof value === 'function' && (name === 'getRepository' || name === 'getTreeRepository'))
+        return (target: unknown) => lendToo(value.call(client, target));
       // TypeORM's repositories and query builders reach the connection through these two.
-      const leadsToConnection = value && (name === 'queryRunner' || name === 'manager');
-      return leadsToConnection ? (lent.get(value) ?? lend(value, loan, lent)) : value;
+      return name === 'queryRunner' || name === 'manager' ? lendToo(value) : value;
     },
     // A logger that wraps `query` must not leave the ended loan on the pool's client.
     set: (_, name, value) => Reflect.set(Object.hasOwn(own, name) ? own : client, name, value),

@@ -160,10 +160,23 @@ describe('on a pg client', () => {
     );
   });
 
-  it('lends it only until the callback ends, and leaves its release alone', async () => {
-    const given = await fencedWrite(client, FENCE, async (sql) => sql);
-    await expect(write(given)).rejects.toThrow('the statement was not sent');
-    expect(given.release).toBe(client.release);
+  it('lends it while its statements are fenced, and leaves its release alone', async () => {
+    const given: SqlRunner[] = [];
+    const keep = async (sql: SqlRunner) => void given.push(sql);
+    await fencedWrite(client, FENCE, keep);
+    await fencedWrite(client, FENCE, (sql) => keep(sql).then(planned)).catch(String);
+    await client.query('COMMIT');
+    await fencedWrite(client, FENCE, keep);
+    await client.query('BEGIN');
+    const outcomes = await Promise.allSettled(given.map(write));
+    expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'rejected']);
+    expect(Object(given[0]).release).toBe(client.release);
+  });
+
+  it('passes a client whose statements are stubbed on as it is', async () => {
+    await client.query('COMMIT');
+    client.query = async () => ({ rows: [{ token: FENCE.token }] });
+    expect(await fencedWrite(client, FENCE, (sql) => write(sql).then(() => sql === client))).toBe(true);
   });
 
   it("refuses a commit from another connection's write while one is queued", async () => {
