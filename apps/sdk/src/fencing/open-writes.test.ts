@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { detached } from '../locks/call-chain.js';
 import { FakeClient, FakePool, FakePostgres, FENCE, planned } from '../test-support/fake-postgres.js';
@@ -36,6 +37,7 @@ it('refuses the commit only while a write runs, and rolls back then', async () =
   await expect(runner.commitTransaction()).rejects.toThrow('cannot commit while a fenced write runs');
   await expect(finish(() => write(runner))).rejects.toThrow('its caller has rolled back');
   expect([database.states, runner.isTransactionActive]).toEqual([['committed', 'aborted'], true]);
+  expect(runner.dataSource.subscribers).toHaveLength(1);
 });
 
 it('lets a stopped write begin no transaction', async () => {
@@ -148,6 +150,29 @@ describe('on a pg client', () => {
     await expect(fencedWrite(client, FENCE, (_sql) => planned())).rejects.toThrow('planned');
     expect(await Promise.allSettled([client.query('COMMIT')])).toMatchObject([{ status }]);
     expect([Object.hasOwn(client, 'query'), client.connection.listenerCount('readyForQuery')]).toEqual([false, 0]);
+  });
+
+  it('forgets a failed rollback of its own transaction when that has ended', async () => {
+    await client.query('COMMIT');
+    database.script['ROLLBACK'] = planned;
+    await expect(fencedWrite(client, FENCE, (_sql) => planned())).rejects.toThrow('planned');
+    expect(Object.hasOwn(client, 'query')).toBe(true);
+    await FakeClient.prototype.query.call(client, 'ROLLBACK AND CHAIN');
+    await FakeClient.prototype.query.call(client, 'COMMIT');
+    expect(Object.hasOwn(client, 'query')).toBe(false);
+  });
+
+  it('guards it again for a later write, also against a task of an earlier one', async () => {
+    const inTask = await fencedWrite(client, FENCE, async (_sql) => AsyncLocalStorage.snapshot());
+    await client.query('COMMIT');
+    const finish = await startWrite(client);
+    await expect(inTask(() => client.query('COMMIT'))).rejects.toThrow('while a fenced write runs');
+    await expect(finish(String)).rejects.toThrow('its caller has rolled back');
+  });
+
+  it('needs no events, which the native driver lacks', async () => {
+    const native = { getTransactionStatus: () => 'T', query: client.query.bind(client) };
+    await expect(fencedWrite(native, FENCE, write)).resolves.toEqual({ rows: [] });
   });
 
   it('asks Postgres for its status only while it is busy', async () => {

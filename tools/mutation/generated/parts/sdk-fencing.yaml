@@ -3,6 +3,10 @@ sources:
 tests:
   - apps/sdk/src/fencing/
 accepted:
+  apps/sdk/src/fencing/client-guard.ts:
+    - equivalent: The first element is skipped.
+      mutants:
+        - '[] → ["Stryker was here"]'
   apps/sdk/src/fencing/connections.ts:
     - equivalent: Both values are falsy, and the status is only compared with two texts.
       mutants:
@@ -22,16 +26,18 @@ accepted:
     - equivalent: Only narrows the type. `Number.isSafeInteger` is false for anything but a number.
       mutants:
         - "typeof token !== 'number' → false"
+  apps/sdk/src/fencing/lent-client.ts:
+    - equivalent: Only the loan of a pool's connection is asked whether it was used.
+      mutants:
+        - false → true (4)
   apps/sdk/src/fencing/open-writes.ts:
-    - speed: Only keeps the list short. It is searched for writes that enclose the statement anyway.
+    - equivalent: A text is no running write, and has no connection.
       mutants:
-        - enclosingWrites.getStore()?.filter((each) => running.has(each)) → enclosingWrites.getStore()
         - '[] → ["Stryker was here"]'
-        - () => running.delete(write) → () => undefined
-    - equivalent: Only narrows the type. Every savepoint is made inside `asWrite`.
+    - equivalent: Only narrows the type. The listener ends with the client's entry.
       mutants:
-        - enclosingWrites.getStore()?.at → enclosingWrites.getStore().at
-        - write === undefined → false
+        - watched.get(client)?.covering → watched.get(client).covering
+        - '[] → ["Stryker was here"] (2)'
   apps/sdk/src/fencing/pool-wait.ts:
     - equivalent: Only narrows the type. Each callback runs only after its signal has aborted.
       mutants:
