@@ -77,7 +77,8 @@ describe.each(Object.entries({ ...POOLS, ...CONNECTIONS }))('fencedWrite on %s',
   });
 
   it('refuses a callback that declares no parameter, before any statement', async () => {
-    const sql = await source(1);
+    // With one connection, a callback that is not refused would hang until the time limit.
+    const sql = await source(2);
     const write = (note: string, db: SqlRunner = sql): Promise<unknown> => insert(db, note);
     const forms = [() => write('a'), (db = sql) => write('b', db), (...args: SqlRunner[]) => write('c', ...args)];
     for (const form of [...forms, write.bind(null, 'd')])
