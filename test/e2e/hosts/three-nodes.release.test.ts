@@ -87,7 +87,9 @@ describe('three nodes on separate hosts, with TLS and a Postgres each', () => {
     ]);
     await expectToCatchUp(former);
     expect(report).toMatch(/look-up|no problems found/);
-    expect(report).not.toMatch(/proxy|slow disk|timeout/);
+    expect(report).not.toMatch(/proxy|timeout/);
+    // Its start had to look up its database. On a busy machine, the disk of another node may really be slow.
+    expect(report).not.toContain(`${former} has a slow disk`);
   });
 
   it('logs a large write once although its client has to send it again', async () => {
