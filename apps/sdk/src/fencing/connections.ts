@@ -164,7 +164,6 @@ function plainConnection(
 /** In JavaScript, `query` may return or throw without a promise. */
 const send = async (sql: SqlRunner, text: string): Promise<unknown> => sql.query(text);
 
-/** Not one of TypeORM's savepoints: while that is open, the caller's commit would only release it, and report success. */
 async function savepoint(sql: SqlRunner): Promise<Transaction> {
   const noteRollback = noteSavepoint();
   await sql.query('SAVEPOINT latchkey_fence');
