@@ -1,7 +1,7 @@
 import { Client, Pool, type PoolConfig } from 'pg';
 import { DataSource, EntitySchema } from 'typeorm';
 import { onTestFinished } from 'vitest';
-import { FENCE_TABLE_SQL, type Fence, type SqlRunner } from '@latchkey/sdk';
+import { FENCE_TABLE_SQL, fencedWrite, type Fence, type SqlRunner } from '@latchkey/sdk';
 import { createDatabase, queryOnce } from '../../support/postgres.js';
 
 export const NOTE = new EntitySchema<{ text: string }>({
@@ -12,6 +12,18 @@ export const NOTE = new EntitySchema<{ text: string }>({
 export const fence = (token: number, resource = 'orders/42'): Fence => ({ resource, token });
 export const insert = (sql: SqlRunner, text: string): Promise<unknown> =>
   sql.query('INSERT INTO notes VALUES ($1)', [text]);
+
+/** Writes `first`, and returns the function that lets the callback go on with `rest`. */
+export async function startWrite(sql: SqlRunner): Promise<(end: (same: SqlRunner) => unknown) => Promise<unknown>> {
+  const [halfDone, rest] = [Promise.withResolvers<void>(), Promise.withResolvers<(same: SqlRunner) => unknown>()];
+  const writing = fencedWrite(sql, fence(1), async (same) => {
+    await insert(same, 'first');
+    halfDone.resolve();
+    return (await rest.promise)(same);
+  });
+  await Promise.race([halfDone.promise, writing]);
+  return (end) => (rest.resolve(end), writing);
+}
 
 /** A database with the fence's table and a table `notes`. The connections that it makes end with the test. */
 export class FenceDatabase {

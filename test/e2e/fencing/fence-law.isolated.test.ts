@@ -67,15 +67,14 @@ describe('a fenced write that reports success was fenced', () => {
 });
 
 describe('a callback that commits in batches', () => {
-  it('goes on with TypeORM until it is overtaken', async () => {
+  it('gets no second batch from TypeORM', async () => {
     const write = fencedWrite(await database.dataSource(), fence(1), async (manager) => {
+      await manager.insert(NOTE, { text: 'kept' });
       await manager.queryRunner?.commitTransaction();
-      await expect(manager.transaction((batch) => batch.query('SELECT 1 / 0'))).rejects.toThrow('division');
-      await manager.transaction('SERIALIZABLE', (batch) => batch.insert(NOTE, { text: 'kept' }));
-      await overtake();
-      await manager.getRepository(NOTE).insert({ text: 'stale' });
+      await expect(manager.transaction((batch) => insert(batch, 'unfenced'))).rejects.toThrow('has ended');
+      await manager.getRepository(NOTE).insert({ text: 'unfenced' });
     });
-    await expect(write).rejects.toThrow(StaleFencingTokenError);
+    await expect(write).rejects.toThrow('has ended');
     expect(await database.notes()).toEqual(['kept']);
   });
 
@@ -84,7 +83,7 @@ describe('a callback that commits in batches', () => {
     const write = fencedWrite(dataSource, fence(1), (manager) =>
       manager.transaction((inner) => inner.query('COMMIT AND CHAIN')),
     );
-    await expect(write).rejects.toThrow('does not exist');
+    await expect(write).rejects.toThrow('has ended');
     await insert(dataSource, 'next');
     expect(await database.notes()).toEqual(['next']);
   });
@@ -103,7 +102,7 @@ describe('a callback that commits in batches', () => {
       refusal = await new Promise((done) => client.query('SELECT 1', done));
     });
     await expect(write).rejects.toThrow(StaleFencingTokenError);
-    expect(refusal).toBeInstanceOf(StaleFencingTokenError);
+    expect(String(refusal)).toContain('has ended');
     expect(await listeners()).toBe(before);
   });
 });

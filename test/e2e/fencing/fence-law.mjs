@@ -1,4 +1,4 @@
-// The law: a fenced write that reports success was fenced. This file imports no query library and no SDK, so that it runs with any version of them.
+// The law: a callback stores nothing after a higher token has passed. This file imports no query library and no SDK, so that it runs with any version of them.
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as fc from 'fast-check';
@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 export const WRITES_TABLE_SQL = 'CREATE TABLE writes (n serial, resource text, token int)';
 export const SOURCES = ['pool', 'client', 'dataSource', 'queryRunner'];
 
-const ENDS = ['COMMIT', 'ROLLBACK', 'COMMIT AND CHAIN', 'COMMIT; BEGIN'];
+const ENDS = ['COMMIT', 'ROLLBACK', 'COMMIT AND CHAIN', 'ROLLBACK AND CHAIN', 'SELECT 1; COMMIT', 'COMMIT; BEGIN'];
 const step = fc.constantFrom('write', 'overtake', 'nested', 'BEGIN', 'SELECT 1 / 0', ...ENDS);
 const some = fc.array(step, { maxLength: 2 });
 /** Most programs lose their transaction, are overtaken and write, with other steps in between. */
@@ -51,13 +51,12 @@ async function connect(source, { sdk, pg, DataSource, url }) {
   const queryRunner = dataSource.createQueryRunner();
   const sql = { pool, client, dataSource, queryRunner }[source];
   const close = () => Promise.all([...[client, rival, observer, pool].map((each) => each.end()), dataSource.destroy()]);
-  return { sdk, sql, isPool: sql === pool || sql === dataSource, rival, observer, close };
+  return { sdk, sql, rival, observer, close };
 }
 
 class Run {
   written = 0;
   sent = [];
-  isRacing = false;
   hasSettled = false;
   /** @type {Promise<void> | null} The rival's transaction, once it has begun. */
   overtaking = null;
@@ -78,12 +77,9 @@ class Run {
     await this.overtaking;
     const { rows } = await observer.query('SELECT token FROM writes WHERE resource = $1 ORDER BY n', [this.resource]);
     const order = rows.map(({ token }) => token).join('');
-    if (outcome === 'resolved') assert.doesNotMatch(order, /21/, 'a stale write reported success');
-    // After the callback's own commit, a waiting rival can come between a check and its statement. The call then rejects.
-    if (this.world.isPool && !(this.isRacing && this.sent.length > 0))
-      assert.doesNotMatch(order, /21/, 'a stale write went through the lent connection');
+    assert.doesNotMatch(order, /21/, 'a stale write is stored');
     if (outcome === 'stale') assert.match(order, /2/, 'the highest token was refused');
-    if (outcome === 'resolved' && !this.sent.includes('ROLLBACK') && !this.sent.includes('SELECT 1 / 0'))
+    if (outcome === 'resolved' && !this.sent.some((text) => /ROLLBACK|1 \/ 0/.test(text)))
       assert.equal(order.replace('2', '').length, this.written, 'a write that reported success is missing');
     if (this.sent.length === 0)
       assert.notEqual(outcome, 'failed', `a callback that left the transaction alone failed: ${reason?.stack}`);
@@ -94,9 +90,13 @@ class Run {
   async take(name, db) {
     if (name.startsWith('overtake')) return this.overtake(name === 'overtakeSlowly');
     if (name === 'write' || name === 'nested') {
-      if (name === 'write') await this.insert(db);
-      else await this.world.sdk.fencedWrite(db, this.fence, (inner) => this.insert(inner));
-      return void this.written++;
+      const writing =
+        name === 'write' ? this.insert(db) : this.world.sdk.fencedWrite(db, this.fence, (inner) => this.insert(inner));
+      // The program goes on after a refusal, so that its later steps are tried too.
+      return writing.then(
+        () => void this.written++,
+        (error) => (/has ended/.test(error.message) && this.sent.length > 0 ? undefined : Promise.reject(error)),
+      );
     }
     this.sent.push(name);
     return db.query(name).catch(() => undefined);
@@ -117,7 +117,6 @@ class Run {
       await rival.query('COMMIT');
     })();
     while (!progress.hasWritten && !(await isAnyBlocked())) await delay(1);
-    this.isRacing = !progress.hasWritten;
   }
 
   insert(db) {

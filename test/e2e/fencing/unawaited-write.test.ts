@@ -5,7 +5,7 @@ import { Client } from 'pg';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { fencedWrite, type SqlRunner } from '@latchkey/sdk';
 import { planned } from '../../../apps/sdk/src/test-support/fake-postgres.js';
-import { fence, FenceDatabase, insert, NOTE } from './fence-database.js';
+import { fence, FenceDatabase, insert, NOTE, startWrite } from './fence-database.js';
 
 let database: FenceDatabase;
 beforeAll(async () => {
@@ -35,18 +35,6 @@ async function ownRunner() {
     commit: () => sql.commitTransaction(),
     rollback: () => sql.rollbackTransaction(),
   };
-}
-
-/** Writes `first`, and returns the function that lets the callback go on with `rest`. */
-async function startWrite(sql: SqlRunner) {
-  const [halfDone, rest] = [Promise.withResolvers<void>(), Promise.withResolvers<(same: SqlRunner) => unknown>()];
-  const writing = fencedWrite(sql, fence(1), async (same) => {
-    await insert(same, 'first');
-    halfDone.resolve();
-    return (await rest.promise)(same);
-  });
-  await Promise.race([halfDone.promise, writing]);
-  return (end: (same: SqlRunner) => unknown) => (rest.resolve(end), writing);
 }
 
 const outside = AsyncLocalStorage.snapshot();
@@ -120,6 +108,39 @@ describe.each(Object.entries(CONNECTIONS))('on %s', (_, connect) => {
     await insert(sql, 'next');
     expect(await database.notes()).toEqual(['next']);
     await expect(finish(second)).rejects.toThrow('its caller has rolled back');
+  });
+
+  it('refuses a second commit too, which would store nothing', async () => {
+    const { sql, begin, commit, rollback } = await connect();
+    await begin();
+    const finish = await startWrite(sql);
+    await expect(commit()).rejects.toThrow('Await the write');
+    await finish(second).catch(String);
+    await expect(commit()).rejects.toThrow('was rolled back');
+    await rollback();
+    await begin();
+    await insert(sql, 'next');
+    await commit();
+    expect(await database.notes()).toEqual(['next']);
+  });
+
+  it("refuses the commit after the callback has rolled back the caller's transaction", async () => {
+    const { sql, begin, commit } = await connect();
+    await begin();
+    const finish = await startWrite(sql);
+    await finish((same) => same.query('ROLLBACK')).catch(String);
+    await expect(commit()).rejects.toThrow('was rolled back');
+  });
+
+  it('finds a commit in a text of several statements', async () => {
+    const { sql, begin } = await connect();
+    await begin();
+    const finish = await startWrite(sql);
+    const connection: SqlRunner = sql;
+    await connection.query(`SELECT '; COMMIT', $$; END$$`);
+    await expect(connection.query(`SELECT '--'; COMMIT`)).rejects.toThrow('Await the write');
+    await finish(second).catch(String);
+    expect(await database.notes()).toEqual([]);
   });
 
   it('refuses what a branch of a failed callback sends later', async () => {

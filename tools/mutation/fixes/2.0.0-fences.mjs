@@ -124,7 +124,7 @@ export const FIXES_2_0_FENCES = [
     id: 'commit-ignores-open-write',
     breaks: 'a transaction commits half of a fenced write',
     file: 'apps/sdk/src/fencing/nesting.ts',
-    find: 'if (source.watch) joinConnection(original, source.watch);',
+    find: 'if (source.watch) joinConnection(original, source.watch, queues.get(original));',
     replace: '',
     tests: ['test/e2e/fencing/locked-contexts.test.ts', '--testNamePattern=does so without'],
     undoes: {
@@ -142,6 +142,18 @@ export const FIXES_2_0_FENCES = [
     undoes: {
       release: '2.0.0',
       fix: 'that run or wait in its transaction',
+    },
+  },
+  {
+    id: 'write-undoes-other-requests',
+    breaks: "a fenced write's rollback loses another request's statement",
+    file: 'apps/sdk/src/fencing/connections.ts',
+    find: 'noteOwnTransaction(originalOf(sql));',
+    replace: '',
+    tests: ['test/e2e/fencing/shared-connection.test.ts', '--testNamePattern=out of the write'],
+    undoes: {
+      release: '2.0.0',
+      fix: 'no longer join its transaction',
     },
   },
   {

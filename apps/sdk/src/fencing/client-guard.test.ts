@@ -1,14 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { commandOf, guardClient, refuseStatement } from './client-guard.js';
-
-it.each([
-  ['commit', ['COMMIT', 'end;', '--\nCOMMIT', '  \n-- a note\r\n/* a * b */ /**/Commit AND CHAIN', { text: 'COMMIT' }]],
-  ['rollback', ['ROLLBACK', 'abort', 'ROLLBACK /* up to here */', 'ROLLBACK TRANSACTION', 'ROLLBACK TOP']],
-  ['rollback to', ['ROLLBACK TO a', 'rollback  work \n to savepoint a']],
-  [null, ['', 'SELECT 1 -- COMMIT', '(COMMIT)', '/* COMMIT */ SELECT 1', 'COMMITS', undefined]],
-])('finds the command %s', (command, statements) => {
-  expect(statements.map(commandOf)).toEqual(statements.map(() => command));
-});
+import { guardClient, refuseStatement } from './client-guard.js';
 
 class Client {
   async query(text: string): Promise<string> {

@@ -1,25 +1,15 @@
 // `pg` has no hook before a statement, so a guard takes the place of one client's `query` for a while.
 import type { SqlRunner } from './sql-runner.js';
+import { commandsOf } from './statement-commands.js';
 
 type Send = (...args: unknown[]) => unknown;
 type Guard = { isActive: boolean; readonly covered: PropertyDescriptor | undefined };
-
-/** The first word of a statement, after any comments, and whether it is followed by the TO of a savepoint. */
-const COMMAND = /^(?:\s|--.*[\n\r]|\/\*(?:[^*]|\*(?!\/))*\*\/)*(\w+)(\s+(?:\w+\s+)?TO\b)?/i;
 
 const guards = new WeakMap<object, Guard>();
 
 /** Not `client.query`, for which the proxy of a tracer returns a new function that calls the guard. */
 const ownQuery = (client: SqlRunner): PropertyDescriptor | undefined =>
   Object.getOwnPropertyDescriptor(client, 'query');
-
-/** @param statement its text, or the first argument of `query` */
-export function commandOf(statement: unknown): 'commit' | 'rollback' | 'rollback to' | null {
-  const [, word = '', to] = COMMAND.exec(String(Object(statement).text ?? statement)) ?? [];
-  if (['COMMIT', 'END'].includes(word.toUpperCase())) return 'commit';
-  if (!['ROLLBACK', 'ABORT'].includes(word.toUpperCase())) return null;
-  return to === undefined ? 'rollback' : 'rollback to';
-}
 
 /**
  * Gives each call of the client's `query` to `handle`.
@@ -61,6 +51,6 @@ export function refuse(args: readonly unknown[], error: unknown): unknown {
 
 /** Like `refuse`. A commit ends its transaction even if it fails, so the caller may release the client without a rollback. */
 export function refuseStatement(send: (text: string) => unknown, args: readonly unknown[], error: unknown): unknown {
-  if (commandOf(args[0]) !== 'commit') return refuse(args, error);
+  if (!commandsOf(args[0]).includes('commit')) return refuse(args, error);
   return Promise.allSettled([send('ROLLBACK')]).then(() => refuse(args, error));
 }

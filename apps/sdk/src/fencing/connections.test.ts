@@ -10,7 +10,7 @@ import {
 } from '../test-support/fake-postgres.js';
 import { FakeDataSource, repositoryOf } from '../test-support/fake-typeorm.js';
 import { connectionSource } from './connections.js';
-import { fencedWrite, StaleFencingTokenError } from './fence-guard.js';
+import { fencedWrite } from './fence-guard.js';
 import { originalOf, type SqlRunner } from './sql-runner.js';
 
 const warnings = catchWarnings();
@@ -66,13 +66,12 @@ describe.each(POOLS)('a connection from %s', (_, source) => {
     expect([pool.releases, listeners]).toEqual([[false], []]);
   });
 
-  it('sends no statement of an overtaken holder after the callback has committed', async () => {
+  it('sends no statement after the callback has committed', async () => {
     const writing = fencedWrite(source(), FENCE, async (sql) => {
       await sql.query('COMMIT AND CHAIN');
-      database.overtake();
       await write(sql);
     });
-    await expect(writing).rejects.toThrow(StaleFencingTokenError);
+    await expect(writing).rejects.toThrow('has ended');
     expect(database.log).not.toContain('WRITE');
   });
 });

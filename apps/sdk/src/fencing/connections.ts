@@ -1,9 +1,9 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
-import { noteSavepoint, watchClient, watchRunner, type Watch } from './open-writes.js';
-import type { SqlRunner } from './sql-runner.js';
+import { watchClient, watchRunner } from './connection-watches.js';
+import { noteOwnTransaction, noteSavepoint, type Watch } from './open-writes.js';
+import { originalOf, type SqlRunner } from './sql-runner.js';
 import { isStartersTransaction } from './starters-transactions.js';
-import { TransactionEnd } from './transaction-end.js';
 import { terminateTransaction, transactionStatus } from './transaction-state.js';
 import { inBackground } from '../waiting/background.js';
 
@@ -35,8 +35,6 @@ export type Connection = {
   readonly watch: Watch | undefined;
   /** @param isNested whether an enclosing `fencedWrite` has a transaction on this connection */
   begin(isNested: boolean): Promise<Transaction>;
-  /** For a pool's connection: whether its transaction is known to have ended. */
-  readonly isUnfenced?: () => boolean;
 };
 
 type Pooled = Connection & { release(isBroken: boolean): unknown };
@@ -111,28 +109,15 @@ function pgPool(pool: PgPool): Pool {
         client.off('error', ignore);
         client.release(isBroken);
       };
-      return watched({ ...plainConnection(client, () => false), release }, () => client, pool);
+      return destroyable({ ...plainConnection(client, () => false), release }, () => client, pool);
     },
   };
 }
 
-/** Watches the `pg` client under `connection`, from BEGIN until the release. */
-function watched(connection: Pooled, pgClient: () => unknown, pool: SqlRunner): Lent {
-  const end = new TransactionEnd();
+function destroyable(connection: Pooled, pgClient: () => unknown, pool: SqlRunner): Lent {
   return {
     ...connection,
-    isUnfenced: end.isUnfenced,
-    async begin(isNested) {
-      const transaction = await connection.begin(isNested);
-      if (!isNested) end.watch(await pgClient());
-      return transaction;
-    },
-    release(isBroken) {
-      end.stop();
-      return connection.release(isBroken);
-    },
     async destroy(transactionId) {
-      end.stop();
       // TypeORM cannot release a connection as broken, but its pool drops one that has ended.
       const closed = Promise.allSettled([Object(await pgClient()).end?.()]);
       await connection.release(true);
@@ -155,6 +140,9 @@ function plainConnection(
     watch: isPgClient(sql) ? watchClient : undefined,
     async begin(isNested) {
       if (isNested || (await isOpen())) return savepoint(sql);
+      noteOwnTransaction(originalOf(sql));
+      // Another user of the client may have sent a BEGIN meanwhile.
+      if (isBusy(sql) && (await isOpen())) return savepoint(sql);
       await sql.query('BEGIN');
       return { isInherited: false, commit: () => send(sql, 'COMMIT'), rollback: () => send(sql, 'ROLLBACK') };
     },
@@ -184,9 +172,11 @@ export async function hasTransaction(sql: SqlRunner & { getTransactionStatus?():
   return false;
 }
 
+const isBusy = (sql: SqlRunner): boolean => Object(sql).readyForQuery === false;
+
 /** The status that `pg` reports is old while a statement is under way, which may be a BEGIN. */
 const willHaveTransaction = async (sql: SqlRunner): Promise<boolean> =>
-  Object(sql).readyForQuery === false ? (await transactionStatus(sql)) === 'T' : hasTransaction(sql);
+  isBusy(sql) ? (await transactionStatus(sql)) === 'T' : hasTransaction(sql);
 
 export const unknownObject = (): InvalidArgumentError =>
   new InvalidArgumentError(
@@ -222,7 +212,7 @@ function typeOrmPool(dataSource: DataSource): Pool {
         ...typeOrmConnection(runner, runner.manager, dataSource),
         release: () => runner.release(),
       };
-      return watched(connection, () => runner.connect?.(), dataSource);
+      return destroyable(connection, () => runner.connect?.(), dataSource);
     },
   };
 }

@@ -7,9 +7,9 @@ import { unlessAborted } from '../waiting/races.js';
 import { listenForAbort, stopListening } from '../waiting/shared-signal.js';
 import { connectionSource, unknownObject } from './connections.js';
 import { checkAgain, raiseFence, type Fence } from './fence-check.js';
-import { duringLoan, lend, newLoan, ownLoan } from './lent-client.js';
+import { duringLoan, lend, ownLoan, poolLoan } from './lent-client.js';
 import { enclosingConnection, inFrame, openFrames, take, type Taken } from './nesting.js';
-import { asWrite, noteFailedRollback } from './open-writes.js';
+import { asCallback, asWrite, noteFailedRollback } from './open-writes.js';
 import { limitingWait, type PoolWait } from './pool-wait.js';
 import type { SqlRunner } from './sql-runner.js';
 import {
@@ -73,8 +73,8 @@ async function runTransaction<Result>(
     // After the check, so that an overtaken holder learns that its token is stale.
     ended?.throwIfAborted();
     result = await (connection.pool === null
-      ? callOnOwn(connection, (client) => run(transaction.lendOwn(client)), ended)
-      : callOnLent(connection, fence, run, ended));
+      ? callOnOwn(connection, (client) => asCallback(() => run(transaction.lendOwn(client))), ended)
+      : callOnLent(connection, run, ended));
     refuseLazy(result);
     ended?.throwIfAborted();
   } catch (error) {
@@ -89,13 +89,8 @@ async function runTransaction<Result>(
 }
 
 /** A pool's connection is only lent to `write`, because other requests use it next. The call ends with the hold. */
-function callOnLent<Result>(
-  connection: Taken,
-  fence: Fence,
-  write: Write<Result>,
-  ended: AbortSignal | undefined,
-): Promise<Result> {
-  const loan = newLoan(connection, fence);
+function callOnLent<Result>(connection: Taken, write: Write<Result>, ended: AbortSignal | undefined): Promise<Result> {
+  const loan = poolLoan();
   return duringLoan(loan, () => unlessAborted(write(lend(connection.client, loan)), ended));
 }
 

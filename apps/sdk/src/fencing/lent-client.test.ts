@@ -1,23 +1,19 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import { catchWarnings, FakeClient, FakePostgres, FENCE, planned } from '../test-support/fake-postgres.js';
-import { StaleFencingTokenError } from './fence-check.js';
-import { duringLoan, lend, newLoan } from './lent-client.js';
+import { catchWarnings, planned } from '../test-support/fake-postgres.js';
+import { duringLoan, lend, poolLoan } from './lent-client.js';
 
 const warnings = catchWarnings();
 
-function borrow(members: object = {}, connection: object = {}) {
-  const database = new FakePostgres();
+function borrow(members: object = {}) {
   const client = { query: vi.fn<(...args: unknown[]) => Promise<string>>().mockResolvedValue('sent'), ...members };
-  const loan = newLoan(Object({ sql: new FakeClient(database), ...connection }), FENCE);
-  return { database, client, loan, lent: Object(lend(client, loan)) };
+  const loan = poolLoan();
+  return { client, loan, lent: Object(lend(client, loan)) };
 }
 
-const UNFENCED = { isUnfenced: () => true };
-
 describe('a lent client', () => {
-  it.each([{}, { isUnfenced: () => false }])('sends a statement at once in its transaction (%#)', (connection) => {
-    const { client, lent } = borrow({}, connection);
+  it('sends a statement at once', () => {
+    const { client, lent } = borrow();
     void lent.query('WRITE', [1]);
     expect(client.query.mock.calls).toEqual([['WRITE', [1]]]);
   });
@@ -58,51 +54,29 @@ describe('a lent client', () => {
     },
   );
 
-  it('refuses a statement after the loan in each form of pg, without a check', async () => {
-    const { database, client, lent, loan } = borrow({}, UNFENCED);
+  it('refuses a statement after the loan in each form of pg', async () => {
+    const { client, lent, loan } = borrow();
     await duringLoan(loan, () => Promise.resolve());
     await expect(lent.query('WRITE')).rejects.toThrow('has ended');
     expect(String(await new Promise((done) => lent.query('WRITE', [], done)))).toContain('has ended');
     expect(String(await new Promise((callback) => lent.query({ callback })))).toContain('has ended');
     expect(() => lent.query({ submit: planned })).toThrow('has ended');
-    expect([client.query.mock.calls, database.log]).toEqual([[], []]);
+    expect(client.query).not.toHaveBeenCalled();
   });
 
-  it('refuses a statement if pg has seen its transaction end, without a check', async () => {
-    const { database, lent } = borrow({ getTransactionStatus: () => 'I' }, UNFENCED);
-    await expect(lent.query('WRITE')).rejects.toThrow('has ended');
-    expect(database.log).toEqual([]);
-  });
-});
-
-describe('a statement after the end of the fenced transaction', () => {
-  it('is sent only while the fence passes', async () => {
-    const { database, client, lent } = borrow({}, UNFENCED);
-    expect(await lent.query('WRITE')).toBe('sent');
-    database.overtake();
-    await expect(lent.query('WRITE')).rejects.toThrow(StaleFencingTokenError);
-    expect(await new Promise((done) => lent.query('WRITE', done))).toBeInstanceOf(StaleFencingTokenError);
-    expect(client.query).toHaveBeenCalledTimes(1);
+  it('refuses a statement if pg has seen its transaction end', async () => {
+    await expect(borrow({ getTransactionStatus: () => 'I' }).lent.query('WRITE')).rejects.toThrow('has ended');
   });
 
-  it('is not sent if the loan ends during the check', async () => {
-    const { lent, loan } = borrow({}, UNFENCED);
-    const writing = lent.query('WRITE');
-    loan.hasEnded = true;
-    await expect(writing).rejects.toThrow('has ended');
-  });
-
-  it('can roll back a transaction that has failed', async () => {
-    const { database, lent } = borrow({}, UNFENCED);
-    database.script['FENCE'] = () => Promise.reject({ code: '25P02' });
-    expect(await lent.query('ROLLBACK')).toBe('sent');
-  });
-
-  it('is sent at once if it is a cursor', () => {
-    const { client, lent } = borrow({}, UNFENCED);
-    void lent.query({ submit: planned });
-    expect(client.query).toHaveBeenCalledTimes(1);
-  });
+  it.each([0, 1])(
+    'leaves a runner with %i transactions active only in one, after a refusal',
+    async (transactionDepth) => {
+      const { client, lent, loan } = borrow({ transactionDepth, isTransactionActive: true });
+      loan.hasEnded = true;
+      await expect(lent.query('START TRANSACTION')).rejects.toThrow('has ended');
+      expect(client).toMatchObject({ isTransactionActive: transactionDepth > 0 });
+    },
+  );
 });
 
 it.each([

@@ -1,10 +1,10 @@
 import timers from 'node:timers';
 import { warnOnce } from '../options/option-warnings.js';
 import { refuse } from './client-guard.js';
-import type { Connection } from './connections.js';
-import { checkAgain, type Fence } from './fence-check.js';
+import { markOwn } from './open-writes.js';
 import { ORIGINALS, originalOf, type SqlRunner } from './sql-runner.js';
-import { isInFailedTransaction } from './transaction-state.js';
+import { commandsOf } from './statement-commands.js';
+import { endedError, noteRefusal, TransactionEnd } from './transaction-end.js';
 
 // Captured at import, so that a test's fake timers do not hide the warning.
 const { setImmediate } = timers;
@@ -15,26 +15,15 @@ export type Loan = {
   readonly mayRelease?: boolean;
   isUsed: boolean;
   hasEnded: boolean;
-  /** Null to send the statement at once. Otherwise it waits for this check. */
-  beforeStatement: (client: SqlRunner, statement: unknown) => Promise<void> | null;
+  /** @throws if the statement must not be sent */
+  check?(statement: unknown): void;
+  asOwn(send: () => unknown): unknown;
 };
 
-/** A loan that checks the fence before each statement, once the callback has ended the transaction. */
-export function newLoan(connection: Connection, fence: Fence): Loan {
-  const check = (): Promise<void> =>
-    checkAgain(connection, fence).catch((error: unknown) => {
-      // A failed transaction writes nothing, and must be able to roll back.
-      if (!isInFailedTransaction(error)) throw error;
-    });
-  return {
-    isUsed: false,
-    hasEnded: false,
-    beforeStatement(client, statement) {
-      // `query` must return a cursor or stream at once, so only the check at the commit covers those.
-      const needsCheck = connection.isUnfenced?.() === true && !isIdle(client) && !('submit' in Object(statement));
-      return needsCheck ? check() : null;
-    },
-  };
+/** A loan of a pool's connection, which the callback reaches in no other way. */
+export function poolLoan(): Loan {
+  const end = new TransactionEnd();
+  return { isUsed: false, hasEnded: false, check: (statement) => end.check(commandsOf(statement)), asOwn: markOwn() };
 }
 
 /** Ends the loan when `write` has ended, and warns if it was of no use. */
@@ -55,20 +44,20 @@ export async function duringLoan<Result>(loan: Loan, write: () => Promise<Result
 }
 
 /** A loan of the caller's own connection, so that a branch of the callback which outlives it cannot write without the fence. */
-export const ownLoan = (): Loan => ({ mayRelease: true, isUsed: false, hasEnded: false, beforeStatement: () => null });
+export const ownLoan = (): Loan => ({ mayRelease: true, isUsed: false, hasEnded: false, asOwn: markOwn() });
 
 /** The client, except that it records its use, cannot be released to its pool, and refuses statements once the loan has ended. */
 export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlRunner>()): SqlRunner {
-  const send = (args: Parameters<SqlRunner['query']>): unknown =>
-    loan.hasEnded || isIdle(client) ? refuse(args, endedError()) : client.query(...args);
   const own = {
     query: (...args: Parameters<SqlRunner['query']>): unknown => {
-      const ready = loan.hasEnded ? null : loan.beforeStatement(client, args[0]);
-      if (ready === null) return send(args);
-      return ready.then(
-        () => send(args),
-        (error: unknown) => refuse(args, error),
-      );
+      try {
+        loan.check?.(args[0]);
+        if (loan.hasEnded || isIdle(client)) throw endedError();
+      } catch (error) {
+        noteRefusal(client);
+        return refuse(args, error);
+      }
+      return loan.asOwn(() => client.query(...args));
     },
     ...(loan.mayRelease === true ? {} : { release: (): Promise<void> => Promise.resolve() }),
   };
@@ -92,10 +81,5 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
   return proxy;
 }
 
-/** Whether `pg` 8.21 or later has seen the transaction end, as it does when a library commits or rolls back inside the callback. */
+/** Whether `pg` 8.21 or later has seen the transaction end, as after the commit of a caller whose loan has outlasted the call. */
 const isIdle = (client: SqlRunner): boolean => Object(client).getTransactionStatus?.() === 'I';
-
-const endedError = (): Error =>
-  new Error(
-    'the statement was not sent: the fenced transaction has ended, with its callback or its lock, or its caller has rolled back. Await the call and every statement in its callback, and begin no transaction there',
-  );

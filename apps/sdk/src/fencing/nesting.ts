@@ -43,12 +43,12 @@ export function enclosingConnection(source: Pool | Connection, resource: string)
 export async function take(source: Pool | Connection, fence: Fence, signal?: AbortSignal): Promise<Taken> {
   if ('take' in source) return { ...(await takeInTurn(source, fence, signal)), pool: source, isNested: false };
   const original = originalOf(source.sql);
-  if (source.watch) joinConnection(original, source.watch);
   const outer = enclosingFrames().findLast(({ connection }) => connection && originalOf(connection.sql) === original);
   // Concurrent calls on one connection would commit and roll back each other's statements.
   const previous = queues.get(outer ?? original);
   let release = (): void => undefined;
   queues.set(outer ?? original, new Promise<void>((resolve) => (release = resolve)));
+  if (source.watch) joinConnection(original, source.watch, queues.get(original));
   await previous;
   return { ...source, pool: null, isNested: outer !== undefined, release, destroy: undefined };
 }

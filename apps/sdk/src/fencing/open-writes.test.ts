@@ -117,6 +117,7 @@ describe('on a pg client', () => {
     const finish = await startWrite(client);
     await write(client);
     await expect(finish(() => client.query(text))).rejects.toThrow(/3B001|rolled back before/);
+    await client.query('BEGIN');
     expect([database.log.includes(text), Object.hasOwn(client, 'query')]).toEqual([true, false]);
   });
 
@@ -138,6 +139,7 @@ describe('on a pg client', () => {
     await expect(finish(planned)).rejects.toThrow('planned');
     await write(client);
     await expect(client.query('COMMIT')).rejects.toThrow('has undone other statements');
+    await client.query('BEGIN');
     expect(Object.hasOwn(client, 'query')).toBe(false);
   });
 
@@ -149,6 +151,7 @@ describe('on a pg client', () => {
       Promise.reject(Object.assign(new Error(), { code }));
     await expect(fencedWrite(client, FENCE, (_sql) => planned())).rejects.toThrow('planned');
     expect(await Promise.allSettled([client.query('COMMIT')])).toMatchObject([{ status }]);
+    await client.query('BEGIN');
     expect([Object.hasOwn(client, 'query'), client.connection.listenerCount('readyForQuery')]).toEqual([false, 0]);
   });
 
@@ -181,7 +184,7 @@ describe('on a pg client', () => {
     await client.query('COMMIT');
     await fencedWrite(client, FENCE, write);
     expect(database.log.filter((name) => /^(status|SAVEPOINT|BEGIN)/.test(name)).join()).toBe(
-      'SAVEPOINT latchkey_fence,status?,SAVEPOINT latchkey_fence,status?,BEGIN',
+      'SAVEPOINT latchkey_fence,status?,SAVEPOINT latchkey_fence,status?,status?,BEGIN',
     );
   });
 

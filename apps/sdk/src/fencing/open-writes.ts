@@ -1,9 +1,9 @@
-// Protects a caller's transaction from a fenced write that runs beside its other statements.
-// The caller may not know that the write has joined it, because a library can pass the transaction in the async context.
+// Protects a connection's other statements from a fenced write that runs beside them, and the write from them.
+// The caller may not know that the write has joined its transaction, because a library can pass that in the async context.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { EventEmitter } from 'node:events';
-import { commandOf, guardClient, refuseStatement } from './client-guard.js';
 import type { SqlRunner } from './sql-runner.js';
+import { commandsOf, endsTransaction, type Command } from './statement-commands.js';
+import { TransactionEnd } from './transaction-end.js';
 
 const AWAIT = 'Await the write before the next statement, or start it outside that transaction';
 const OBJECTIONS = {
@@ -19,6 +19,8 @@ type Write = {
   state: keyof typeof OBJECTIONS | 'abandoned';
   /** Its savepoint also covers whatever others send on that connection meanwhile. */
   coversOthers: boolean;
+  /** While its callback runs. */
+  end?: TransactionEnd;
 };
 /** Begins to check the statements of a connection, and returns the function that ends this. */
 export type Watch = (connection: SqlRunner) => () => void;
@@ -28,7 +30,17 @@ type Watched = {
   readonly all: Set<Write>;
   /** Those with a savepoint, or with a failed rollback. */
   readonly covering: Set<Write>;
+  /** Resolves when the writes so far have left the connection. */
+  lastTurn?: Promise<unknown> | undefined;
+  /** `taken`: the writes begin transactions, which nobody else knows of. `lost`: the caller's is rolled back, and it may not know. */
+  transaction?: 'taken' | 'lost';
   readonly stop: () => void;
+};
+type Leeway = {
+  /** A library on `pg` cannot know of the open transaction, and commits in the callback. */
+  readonly callbackMayCommit?: boolean;
+  /** The earlier writes have left the connection, and the later ones have not begun. */
+  readonly hasWaited?: boolean;
 };
 
 const enclosingWrites = new AsyncLocalStorage<readonly Write[]>();
@@ -40,6 +52,9 @@ const outlivesCall = ({ state }: Write): boolean => state === 'undone' || state 
 const sendersOn = (connection: object): Write[] => ownWrites().filter((write) => write.connection === connection);
 const currentWrite = (): Write => Object(ownWrites().at(-1));
 
+/** Whether a write sends the current statement, and not another user of the connection. */
+export const isFromWrite = (connection: object): boolean => sendersOn(connection).length > 0;
+
 /** Marks the statements of one call as its own. */
 export function asWrite<Result>(call: () => Promise<Result>): Promise<Result> {
   const write: Write = { state: 'running', coversOthers: false };
@@ -50,11 +65,38 @@ export function asWrite<Result>(call: () => Promise<Result>): Promise<Result> {
   });
 }
 
+/** Returns a function that marks statements as those of the current writes, also in a listener, which has another context. */
+export function markOwn(): (send: () => unknown) => unknown {
+  const writes = ownWrites();
+  return (send) => enclosingWrites.run([...new Set([...writes, ...ownWrites()])], send);
+}
+
+/** Refuses the statements of the current write's callback once that has ended the transaction. */
+export async function asCallback<Result>(callback: () => Promise<Result>): Promise<Result> {
+  const write = Object.assign<Write, object>(currentWrite(), { end: new TransactionEnd() });
+  try {
+    return await callback();
+  } finally {
+    delete write.end;
+  }
+}
+
 /** Refuses the connection's commit from now on, and lets its rollback stop the current write. */
-export function joinConnection(connection: SqlRunner, watch: Watch): void {
+export function joinConnection(connection: SqlRunner, watch: Watch, lastTurn: Watched['lastTurn']): void {
   const known = watched.get(connection) ?? { all: new Set(), covering: new Set(), stop: watch(connection) };
   known.all.add(Object.assign(currentWrite(), { connection }));
-  watched.set(connection, known);
+  watched.set(connection, Object.assign(known, { lastTurn }));
+}
+
+/** Keeps the statements of others out of the transaction that a write begins, because its rollback would undo them. */
+export function noteOwnTransaction(connection: object): void {
+  if (isFromWrite(connection)) Object.assign(Object(watched.get(connection)), { transaction: 'taken' });
+}
+
+/** What the current statement must wait for, if anything. */
+export function turnToAwait(connection: object): Watched['lastTurn'] {
+  const known = watched.get(connection);
+  return known?.transaction === 'taken' && !isFromWrite(connection) ? known.lastTurn : undefined;
 }
 
 /** Notes that the current write sets its savepoint. Returns the function that notes a rollback to it. */
@@ -74,6 +116,11 @@ export function noteFailedRollback(error: unknown): void {
   cover(write);
 }
 
+/** The transaction has ended, possibly by a statement that was not checked. */
+export function noteIdle(connection: object): void {
+  for (const write of watched.get(connection)?.covering ?? []) if (outlivesCall(write)) forget(write);
+}
+
 function cover(write: Write): void {
   const known = watched.get(Object(write.connection));
   if (known?.all.has(write) === true) known.covering.add(write);
@@ -83,16 +130,18 @@ function forget(write: Write): void {
   const known = watched.get(Object(write.connection));
   known?.covering.delete(write);
   known?.all.delete(write);
-  if (known?.all.size !== 0) return;
-  watched.delete(Object(write.connection));
+  stopUnlessNeeded(Object(write.connection));
+}
+
+function stopUnlessNeeded(connection: object): void {
+  const known = watched.get(connection);
+  if (known?.all.size !== 0 || known.transaction === 'lost') return;
+  watched.delete(connection);
   known.stop();
 }
 
-/**
- * @param callbackMayCommit a library on `pg` cannot know of the open transaction, and commits in the callback
- * @throws if the statement must not be sent
- */
-function checkStatement(connection: object, statement: unknown, callbackMayCommit: boolean): void {
+/** @throws if the statement must not be sent. A commit that is refused for another user than a write must be rolled back */
+export function checkStatement(connection: object, statement: unknown, leeway: Leeway): void {
   const known = watched.get(connection);
   if (known === undefined) return;
   const senders = sendersOn(connection);
@@ -101,63 +150,47 @@ function checkStatement(connection: object, statement: unknown, callbackMayCommi
     throw new Error(
       'the fenced write was stopped, because its caller has rolled back the transaction. Await the write',
     );
-  const command = commandOf(statement);
-  const ends = command === 'commit' || command === 'rollback';
+  const commands = commandsOf(statement);
+  for (const { end } of senders) end?.check(commands);
+  for (const command of commands) checkCommand(known, senders, command, leeway);
+  stopUnlessNeeded(connection);
+}
+
+function checkCommand(known: Watched, senders: readonly Write[], command: Command, leeway: Leeway): void {
+  const ends = endsTransaction(command);
   // The write whose turn it is may end a transaction of its own.
-  for (const write of ends && senders.length === 0 ? known.all : known.covering) {
+  const isOutOfTurn = senders.length === 0 && leeway.hasWaited !== true;
+  if (known.transaction === 'taken' && isOutOfTurn) {
+    if (!ends) throw sharedError();
+    delete known.transaction;
+  }
+  if (known.transaction === 'lost') {
+    if (command === 'commit') throw new Error('the transaction cannot commit, because it was rolled back. Begin again');
+    if (command === 'begin') delete known.transaction;
+  }
+  for (const write of ends && isOutOfTurn ? known.all : known.covering) {
     const { state } = write;
-    if (state === 'abandoned') continue;
+    if (state === 'abandoned' || (leeway.hasWaited === true && !outlivesCall(write))) continue;
     const isOwn = senders.includes(write);
-    if (command === 'commit' && !(isOwn && callbackMayCommit))
+    if (command === 'commit' && !(isOwn && leeway.callbackMayCommit === true)) {
+      if (senders.length === 0) known.transaction = 'lost';
       throw new Error(`the transaction cannot commit ${OBJECTIONS[state]}`);
+    }
     if (!ends) write.coversOthers ||= !isOwn;
-    else if (isOwn || outlivesCall(write)) forget(write);
+    else if (isOwn) leaveSavepoint(known, write, command);
+    else if (outlivesCall(write)) forget(write);
     else write.state = 'abandoned';
   }
 }
 
-const SUBSCRIBER = {
-  beforeQuery({ queryRunner, query }: { readonly queryRunner: SqlRunner; readonly query: string }): void {
-    try {
-      checkStatement(queryRunner, query, false);
-    } catch (error) {
-      // TypeORM sets this before it sends the statement.
-      if (query === 'START TRANSACTION') Object.assign(queryRunner, { isTransactionActive: false });
-      // As after any commit that fails, the caller may release the runner without a rollback.
-      if (sendersOn(queryRunner).length === 0) queryRunner.query('ROLLBACK').catch(() => undefined);
-      throw error;
-    }
-  },
-};
+/** The write's callback ends the transaction that the write has joined. */
+function leaveSavepoint(known: Watched, write: Write, command: Command): void {
+  known.covering.delete(write);
+  write.coversOthers = false;
+  if (command === 'rollback') known.transaction ??= 'lost';
+}
 
-/** @param subscribers those of the runner's `DataSource` */
-export const watchRunner =
-  (subscribers: object[]): Watch =>
-  () => {
-    if (!subscribers.includes(SUBSCRIBER)) subscribers.push(SUBSCRIBER);
-    return () => undefined;
-  };
-
-export const watchClient: Watch = (client) => {
-  // A text of several statements can end the transaction too.
-  const onReady = ({ status }: { readonly status: string }): void => {
-    if (status !== 'I') return;
-    for (const write of watched.get(client)?.covering ?? []) if (outlivesCall(write)) forget(write);
-  };
-  const { connection } = Object(client);
-  const messages = connection instanceof EventEmitter ? connection.prependListener('readyForQuery', onReady) : null;
-  const stopGuarding = guardClient(client, (send, args) => {
-    try {
-      checkStatement(client, args[0], true);
-    } catch (error) {
-      // The rollback of a refused commit comes back here, and stops the writes.
-      return refuseStatement((text) => client.query(text), args, error);
-    }
-    // `pg` calls back in the context of the connection.
-    return send(...args.map((each) => (typeof each === 'function' ? AsyncLocalStorage.bind(Object(each)) : each)));
-  });
-  return () => {
-    stopGuarding();
-    messages?.off('readyForQuery', onReady);
-  };
-};
+export const sharedError = (): Error =>
+  new Error(
+    "the statement was not sent: a fenced write has a transaction on this connection, and its rollback would undo the statement. Pass a pool to fencedWrite(), await the write first, or use its callback's parameter",
+  );

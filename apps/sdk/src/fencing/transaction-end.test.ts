@@ -1,34 +1,13 @@
-import { EventEmitter } from 'node:events';
 import { expect, it } from 'vitest';
+import { commandsOf } from './statement-commands.js';
 import { TransactionEnd } from './transaction-end.js';
 
-it.each([
-  ['', false],
-  ['INSERT/T', false],
-  ['ROLLBACK/T', false],
-  ['ROLLBACK/I', true],
-  ['COMMIT/T', true],
-  ['COMMIT/T, INSERT/T', true],
-  ['COMMIT/I, BEGIN/T', false],
-  ['COMMIT/I, START TRANSACTION/T', false],
-  ['ROLLBACK/I, BEGIN/T, SET/T', true],
-  ['/I', true],
-])('after the command tags and states "%s", a statement is unfenced: %s', (responses, isUnfenced) => {
-  const [end, connection] = [new TransactionEnd(), new EventEmitter()];
-  // The client's own listener sends the next statement.
-  let seen: boolean | undefined;
-  connection.on('readyForQuery', () => (seen = end.isUnfenced()));
-  end.watch({ connection });
-  for (const [text, status] of responses.split(', ').map((each) => each.split('/'))) {
-    if (text) connection.emit('commandComplete', { text });
-    connection.emit('readyForQuery', { status });
-  }
-  expect(seen).toBe(isUnfenced);
+const follow = (text: string) => () => new TransactionEnd().check(commandsOf(text));
+
+it.each(['BEGIN; INSERT; ROLLBACK TO a; INSERT; COMMIT', 'COMMIT; ROLLBACK; ROLLBACK'])('passes %s', (text) => {
+  expect(follow(text)).not.toThrow();
 });
 
-it.each([undefined, {}, { connection: {} }])('knows of no end for the client %j', (client) => {
-  const end = new TransactionEnd();
-  end.watch(client);
-  end.stop();
-  expect(end.isUnfenced()).toBe(false);
+it.each(['COMMIT; INSERT', 'ROLLBACK; BEGIN', 'COMMIT; ROLLBACK; COMMIT'])('refuses %s', (text) => {
+  expect(follow(text)).toThrow('has ended');
 });

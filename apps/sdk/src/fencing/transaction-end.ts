@@ -1,34 +1,24 @@
-import { EventEmitter } from 'node:events';
+import { endsTransaction, type Command } from './statement-commands.js';
 
-/** Notices, without a round trip, that a `pg` client has left its transaction. A driver without these events is checked only at the commit. */
+/** Follows the statements of a callback, which have no fence once it has ended its transaction, as a library on `pg` does. */
 export class TransactionEnd {
-  private messages: EventEmitter | undefined;
   private hasEnded = false;
-  private hasJustBegun = false;
 
-  /** Whether the next statement could commit a write without the fence. The first after a BEGIN is exempt, since it may set the isolation level. */
-  readonly isUnfenced = (): boolean => this.hasEnded && !this.hasJustBegun;
-
-  watch(client: unknown): void {
-    const { connection } = Object(client);
-    if (!(connection instanceof EventEmitter)) return;
-    // Ahead of the client's own listeners, which call back the code that sends the next statement.
-    this.messages = connection
-      .prependListener('commandComplete', this.onCommand)
-      .prependListener('readyForQuery', this.onReady);
+  /** @throws if a statement comes after the end. A rollback may follow a commit that has failed */
+  check(commands: readonly Command[]): void {
+    for (const command of commands) {
+      if (this.hasEnded && command !== 'rollback') throw endedError();
+      this.hasEnded ||= endsTransaction(command);
+    }
   }
+}
 
-  stop(): void {
-    this.messages?.off('commandComplete', this.onCommand).off('readyForQuery', this.onReady);
-  }
+export const endedError = (): Error =>
+  new Error(
+    'the statement was not sent: the fenced transaction has ended, with its callback or its lock, or its caller has rolled back. Await the call and every statement in its callback, and begin no transaction there',
+  );
 
-  /** `text` is Postgres's command tag. After COMMIT AND CHAIN, the session is never idle. */
-  private readonly onCommand = ({ text }: { readonly text: string }): void => {
-    this.hasEnded ||= text === 'COMMIT';
-    this.hasJustBegun = text === 'BEGIN' || text === 'START TRANSACTION';
-  };
-
-  private readonly onReady = ({ status }: { readonly status: string }): void => {
-    this.hasEnded ||= status === 'I';
-  };
+/** TypeORM takes its transaction for active before it sends the statement that begins it. */
+export function noteRefusal(runner: object): void {
+  if (Object(runner).transactionDepth === 0) Object.assign(runner, { isTransactionActive: false });
 }

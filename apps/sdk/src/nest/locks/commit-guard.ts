@@ -1,9 +1,10 @@
 // `pg` has no hook before a commit, and reports no error for the COMMIT of a transaction that has failed.
-import { commandOf, guardClient, refuseStatement } from '../../fencing/client-guard.js';
+import { guardClient, refuseStatement } from '../../fencing/client-guard.js';
 import type { SqlRunner } from '../../fencing/sql-runner.js';
+import { commandsOf } from '../../fencing/statement-commands.js';
 
 export function sendOnlyRollback(send: (...args: unknown[]) => unknown, args: unknown[], error: unknown): unknown {
-  return commandOf(args[0])?.startsWith('rollback') === true ? send(...args) : refuseStatement(send, args, error);
+  return commandsOf(args[0])[0]?.startsWith('rollback') === true ? send(...args) : refuseStatement(send, args, error);
 }
 
 /**
