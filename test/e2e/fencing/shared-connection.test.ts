@@ -51,12 +51,21 @@ describe.each(Object.entries(CLIENTS))('on %s', (_, connect) => {
     expect(await database.notes()).toEqual(['second!']);
   });
 
+  it('does not join a transaction whose BEGIN had to wait', async () => {
+    const client = await connect();
+    const finish = await startWrite(client);
+    const other = client.query('BEGIN').then(() => client.query('SELECT 1; ROLLBACK'));
+    const joining = expect(fencedWrite(client, fence(1), second)).rejects.toThrow('another user');
+    await Promise.all([finish(String), other, joining]);
+    expect(await database.notes()).toEqual(['first']);
+  });
+
   it('does not take a transaction for its own that begins while it asks', async () => {
     for (let delay = 0; delay < 30; delay += 1) {
       const client = await connect();
       const writing = fencedWrite(client, fence(1), (same) => same.query('SELECT 1'));
       for (let count = 0; count < delay; count += 1) await Promise.resolve();
-      await Promise.all([client.query('BEGIN'), writing]);
+      await Promise.all([client.query('BEGIN'), writing.catch(String)]);
       await insert(client, 'undone');
       await client.query('ROLLBACK');
       await client.end();
@@ -78,6 +87,35 @@ it('loses nothing of the next user of a client that was released during the writ
   expect(await database.notes()).toEqual(['next']);
 });
 
+it('does not join a transaction that begins after the call', async () => {
+  const client = await database.client();
+  await Promise.all([fencedWrite(client, fence(1), second), client.query('BEGIN')]);
+  await client.query('ROLLBACK');
+  expect(await database.notes()).toEqual(['second']);
+});
+
+it.each(['a pg client', 'a DataSource'])(
+  'leaves no transaction on %s after its rollback has timed out',
+  async (kind) => {
+    const sql: SqlRunner = await (kind === 'a pg client' ? database.client() : database.dataSource(1));
+    const blocker = await database.client();
+    await blocker.query('SELECT pg_advisory_lock(1)');
+    let settings = { query_timeout: 0 };
+    const finish = await startWrite(sql);
+    const failing = finish(async (same) => {
+      settings = Object((await Object(same).queryRunner?.connect()) ?? same).connectionParameters;
+      settings.query_timeout = 50;
+      await same.query('SELECT pg_advisory_xact_lock(1)');
+    });
+    await expect(failing).rejects.toThrow('timeout');
+    settings.query_timeout = 0;
+    await blocker.query('SELECT pg_advisory_unlock(1)');
+    await insert(sql, 'next');
+    await fencedWrite(sql, fence(1), second);
+    expect(await database.notes()).toEqual(['next', 'second']);
+  },
+);
+
 it("refuses another request's cursor, which cannot wait", async () => {
   const client = await database.client();
   const finish = await startWrite(client);
@@ -93,6 +131,15 @@ it("refuses another request's statement on a query runner, and commits the write
   await finish(second);
   await insert(sql, 'third');
   expect(await database.notes()).toEqual(['first', 'second', 'third']);
+});
+
+it('commits a write on a query runner that refuses a statement while it begins', async () => {
+  const sql = await runner();
+  await sql.connect();
+  const request = (text: string) =>
+    fencedWrite(sql, fence(1), (same) => insert(same, text)).then(() => sql.query('SELECT 1').catch(String));
+  await Promise.all(['a', 'b', 'c'].map(request));
+  expect(await database.notes()).toEqual(['a', 'b', 'c']);
 });
 
 it('leaves a query runner usable after a late branch has tried to begin a transaction', async () => {

@@ -132,6 +132,16 @@ describe.each(Object.entries(CONNECTIONS))('on %s', (_, connect) => {
     await expect(commit()).rejects.toThrow('was rolled back');
   });
 
+  it("does not let the callback commit the caller's transaction", async () => {
+    const { sql, begin, rollback } = await connect();
+    await begin();
+    await insert(sql, 'before');
+    const finish = await startWrite(sql);
+    await expect(finish((same) => same.query('COMMIT'))).rejects.toThrow('cannot commit');
+    await rollback();
+    expect(await database.notes()).toEqual([]);
+  });
+
   it('finds a commit in a text of several statements', async () => {
     const { sql, begin } = await connect();
     await begin();

@@ -52,8 +52,8 @@ export const FIXES_2_0_FENCES = [
     id: 'fence-commits-for-caller',
     breaks: "fencedWrite commits its caller's transaction",
     file: 'apps/sdk/src/fencing/connections.ts',
-    find: 'isNested || (await isOpen())',
-    replace: 'isNested',
+    find: 'if (await isOpen()) return join(sql);',
+    replace: '',
     tests: ['test/e2e/fencing/fenced-write.isolated.test.ts', '--testNamePattern=leaves the transaction of its caller'],
     undoes: {
       release: '2.0.0',
@@ -150,7 +150,7 @@ export const FIXES_2_0_FENCES = [
     file: 'apps/sdk/src/fencing/connections.ts',
     find: 'noteOwnTransaction(originalOf(sql));',
     replace: '',
-    tests: ['test/e2e/fencing/shared-connection.test.ts', '--testNamePattern=out of the write'],
+    tests: ['test/e2e/fencing/shared-connection.test.ts', '--testNamePattern=older pg client.*out of the write'],
     undoes: {
       release: '2.0.0',
       fix: 'no longer join its transaction',

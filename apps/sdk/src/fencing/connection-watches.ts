@@ -1,8 +1,8 @@
 // Shows `open-writes` the statements of a TypeORM runner or a `pg` client, and carries out its verdicts.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
-import timers from 'node:timers';
-import { guardClient, refuseStatement } from './client-guard.js';
+import * as timers from 'node:timers';
+import { guardClient, refuse, refuseStatement } from './client-guard.js';
 import {
   checkStatement,
   isFromWrite,
@@ -19,16 +19,16 @@ import { noteRefusal } from './transaction-end.js';
 // Captured at import, so that a test's fake timers do not end the wait.
 const { clearTimeout, setTimeout } = timers;
 
-/** The callback of the write may itself be waiting for the statement. */
+/** For each write. Its callback may itself be waiting for the statement. */
 const MAX_WAIT_MS = 10_000;
 
 /** A statement cannot wait here: by then TypeORM has decided that it needs no transaction of its own. */
 const SUBSCRIBER = {
   beforeQuery({ queryRunner, query }: { readonly queryRunner: SqlRunner; readonly query: string }): void {
     try {
-      checkStatement(queryRunner, query, {});
+      checkStatement(queryRunner, query);
     } catch (error) {
-      noteRefusal(queryRunner);
+      noteRefusal(queryRunner, query);
       // As after any commit that fails, the caller may release the runner without a rollback.
       if (!isFromWrite(queryRunner) && commandsOf(query).includes('commit'))
         queryRunner.query('ROLLBACK').catch(() => undefined);
@@ -47,16 +47,14 @@ export const watchRunner =
   };
 
 export const watchClient: Watch = (client) => {
-  const waiting = new Set<unknown>();
-  // The rollback of a refused commit comes back to the guard, and stops the writes.
-  const refuse = (args: unknown[], error: unknown): unknown =>
-    refuseStatement((text) => client.query(text), args, error);
+  const waiting = new Set<NodeJS.Timeout>();
   const stopGuarding = guardClient(client, (send, args) => {
     const checkAndSend = (hasWaited: boolean): unknown => {
       try {
-        checkStatement(client, args[0], { callbackMayCommit: true, hasWaited });
+        checkStatement(client, args[0], hasWaited);
       } catch (error) {
-        return refuse(args, error);
+        // The rollback of a refused commit comes back here, and stops the writes.
+        return refuseStatement((text) => client.query(text), args, error);
       }
       // `pg` calls back in the context of the connection.
       return send(...args.map((each) => (typeof each === 'function' ? AsyncLocalStorage.bind(Object(each)) : each)));
@@ -75,7 +73,9 @@ export const watchClient: Watch = (client) => {
     });
   });
   const onReady = ({ status }: { readonly status: string }): void => {
-    if (status === 'I') noteIdle(client);
+    if (status !== 'I') return;
+    noteIdle(client);
+    for (const timer of waiting) timer.refresh();
   };
   const { connection } = Object(client);
   const messages = connection instanceof EventEmitter ? connection.prependListener('readyForQuery', onReady) : null;

@@ -1,10 +1,11 @@
 // How to get one connection, and a transaction on it, from each thing that `fencedWrite` accepts.
 import { InvalidArgumentError } from '../errors/latchkey-error.js';
 import { watchClient, watchRunner } from './connection-watches.js';
-import { noteOwnTransaction, noteSavepoint, type Watch } from './open-writes.js';
-import { originalOf, type SqlRunner } from './sql-runner.js';
+import { assertMayJoin, noteOwnTransaction, noteSavepoint, type Watch } from './open-writes.js';
+import { isBusy, originalOf, type SqlRunner } from './sql-runner.js';
 import { isStartersTransaction } from './starters-transactions.js';
 import { terminateTransaction, transactionStatus } from './transaction-state.js';
+import { MAX_TIMER_MS } from '../node/node-clock.js';
 import { inBackground } from '../waiting/background.js';
 
 /** What `fencedWrite` passes to its callback: a client for a `pg` pool, an `EntityManager` for a TypeORM `DataSource` or `Repository`, and otherwise its first argument. */
@@ -115,18 +116,16 @@ function pgPool(pool: PgPool): Pool {
 }
 
 function destroyable(connection: Pooled, pgClient: () => unknown, pool: SqlRunner): Lent {
-  return {
-    ...connection,
-    async destroy(transactionId) {
-      // TypeORM cannot release a connection as broken, but its pool drops one that has ended.
-      const closed = Promise.allSettled([Object(await pgClient()).end?.()]);
-      await connection.release(true);
-      // After the close, or the pool would emit Postgres's farewell as an error.
-      // Not awaited, because the pool may have no free connection. If it fails, the statement keeps the row until it ends.
-      if (transactionId !== null)
-        inBackground(() => closed.then(() => terminateTransaction(pool, transactionId))).catch(() => undefined);
-    },
+  const destroy = async (transactionId: string | null): Promise<void> => {
+    // TypeORM cannot release a connection as broken, but its pool drops one that has ended.
+    const closed = Promise.allSettled([Object(await pgClient()).end?.()]);
+    await connection.release(true);
+    // After the close, or the pool would emit Postgres's farewell as an error.
+    // Not awaited, because the pool may have no free connection. If it fails, the statement keeps the row until it ends.
+    if (transactionId !== null)
+      inBackground(() => closed.then(() => terminateTransaction(pool, transactionId))).catch(() => undefined);
   };
+  return { ...connection, destroy, release: (isBroken) => (isBroken ? destroy(null) : connection.release(false)) };
 }
 
 function plainConnection(
@@ -139,18 +138,31 @@ function plainConnection(
     isOwnObject: !isPgClient(sql),
     watch: isPgClient(sql) ? watchClient : undefined,
     async begin(isNested) {
-      if (isNested || (await isOpen())) return savepoint(sql);
+      if (isNested) return savepoint(sql);
+      if (await isOpen()) return join(sql);
       noteOwnTransaction(originalOf(sql));
       // Another user of the client may have sent a BEGIN meanwhile.
-      if (isBusy(sql) && (await isOpen())) return savepoint(sql);
+      if (isBusy(sql) && (await isOpen())) return join(sql);
       await sql.query('BEGIN');
-      return { isInherited: false, commit: () => send(sql, 'COMMIT'), rollback: () => send(sql, 'ROLLBACK') };
+      return { isInherited: false, commit: () => send(sql, 'COMMIT'), rollback: () => rollBack(sql) };
     },
   };
 }
 
 /** In JavaScript, `query` may return or throw without a promise. */
 const send = async (sql: SqlRunner, text: string): Promise<unknown> => sql.query(text);
+
+/** At its `query_timeout`, `pg` drops a rollback that waits behind a statement. The client's later statements would stay in the transaction. */
+const rollBack = (sql: SqlRunner): Promise<unknown> =>
+  send(sql, 'ROLLBACK').catch((error: unknown) => {
+    if (isBusy(sql)) sql.query(Object({ text: 'ROLLBACK', query_timeout: MAX_TIMER_MS })).catch(() => undefined);
+    throw error;
+  });
+
+function join(sql: SqlRunner): Promise<Transaction> {
+  assertMayJoin(originalOf(sql));
+  return savepoint(sql);
+}
 
 async function savepoint(sql: SqlRunner): Promise<Transaction> {
   const noteRollback = noteSavepoint();
@@ -171,8 +183,6 @@ export async function hasTransaction(sql: SqlRunner & { getTransactionStatus?():
   if (status === 'I' || status === 'T') throw unknownObject();
   return false;
 }
-
-const isBusy = (sql: SqlRunner): boolean => Object(sql).readyForQuery === false;
 
 /** The status that `pg` reports is old while a statement is under way, which may be a BEGIN. */
 const willHaveTransaction = async (sql: SqlRunner): Promise<boolean> =>

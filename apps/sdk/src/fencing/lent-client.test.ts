@@ -73,6 +73,8 @@ describe('a lent client', () => {
     async (transactionDepth) => {
       const { client, lent, loan } = borrow({ transactionDepth, isTransactionActive: true });
       loan.hasEnded = true;
+      await lent.query('WRITE').catch(String);
+      expect(client).toMatchObject({ isTransactionActive: true });
       await expect(lent.query('START TRANSACTION')).rejects.toThrow('has ended');
       expect(client).toMatchObject({ isTransactionActive: transactionDepth > 0 });
     },

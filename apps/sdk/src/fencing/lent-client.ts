@@ -2,7 +2,7 @@ import timers from 'node:timers';
 import { warnOnce } from '../options/option-warnings.js';
 import { refuse } from './client-guard.js';
 import { markOwn } from './open-writes.js';
-import { ORIGINALS, originalOf, type SqlRunner } from './sql-runner.js';
+import { isIdle, ORIGINALS, originalOf, type SqlRunner } from './sql-runner.js';
 import { commandsOf } from './statement-commands.js';
 import { endedError, noteRefusal, TransactionEnd } from './transaction-end.js';
 
@@ -54,7 +54,7 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
         loan.check?.(args[0]);
         if (loan.hasEnded || isIdle(client)) throw endedError();
       } catch (error) {
-        noteRefusal(client);
+        noteRefusal(client, args[0]);
         return refuse(args, error);
       }
       return loan.asOwn(() => client.query(...args));
@@ -80,6 +80,3 @@ export function lend(client: SqlRunner, loan: Loan, lent = new Map<unknown, SqlR
   ORIGINALS.set(proxy, originalOf(client));
   return proxy;
 }
-
-/** Whether `pg` 8.21 or later has seen the transaction end, as after the commit of a caller whose loan has outlasted the call. */
-const isIdle = (client: SqlRunner): boolean => Object(client).getTransactionStatus?.() === 'I';

@@ -3,9 +3,9 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Connection, Lent, Pool } from './connections.js';
 import type { Fence } from './fence-check.js';
 import { Turns } from '../waiting/turns.js';
-import { joinConnection } from './open-writes.js';
+import { joinConnection, noteOwnTransaction } from './open-writes.js';
 import { borrow } from './pool-wait.js';
-import { originalOf } from './sql-runner.js';
+import { isBusy, isIdle, originalOf } from './sql-runner.js';
 
 /** A connection that no other call uses until `release`. */
 export type Taken = Connection & {
@@ -49,6 +49,8 @@ export async function take(source: Pool | Connection, fence: Fence, signal?: Abo
   let release = (): void => undefined;
   queues.set(outer ?? original, new Promise<void>((resolve) => (release = resolve)));
   if (source.watch) joinConnection(original, source.watch, queues.get(original));
+  // Otherwise the call would join a transaction that another user of the client begins before its turn.
+  if (isIdle(original) && !isBusy(original)) noteOwnTransaction(original);
   await previous;
   return { ...source, pool: null, isNested: outer !== undefined, release, destroy: undefined };
 }

@@ -1,8 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { detached } from '../locks/call-chain.js';
 import { FakeClient, FakePool, FakePostgres, FENCE, planned } from '../test-support/fake-postgres.js';
 import { FakeDataSource, type FakeQueryRunner } from '../test-support/fake-typeorm.js';
+import { startWrite } from '../test-support/paused-write.js';
 import { connectionSource } from './connections.js';
 import { fencedWrite } from './fence-guard.js';
 import type { SqlRunner } from './sql-runner.js';
@@ -17,23 +18,11 @@ beforeEach(async () => {
 
 const write = (sql: SqlRunner) => sql.query('WRITE');
 
-/** Returns the function that lets the callback go on with `last`. */
-async function startWrite(connection: SqlRunner = runner) {
-  const [started, last] = [Promise.withResolvers<void>(), Promise.withResolvers<() => unknown>()];
-  const writing = fencedWrite(connection, FENCE, async (sql) => {
-    await write(sql);
-    started.resolve();
-    return (await last.promise)();
-  });
-  await Promise.race([started.promise, writing]);
-  return (end: () => unknown) => (last.resolve(end), writing);
-}
-
 it('refuses the commit only while a write runs, and rolls back then', async () => {
   await fencedWrite(runner, FENCE, write);
   await runner.commitTransaction();
   await runner.startTransaction();
-  const finish = await startWrite();
+  const finish = await startWrite(runner);
   await expect(runner.commitTransaction()).rejects.toThrow('cannot commit while a fenced write runs');
   await expect(finish(() => write(runner))).rejects.toThrow('its caller has rolled back');
   expect([database.states, runner.isTransactionActive]).toEqual([['committed', 'aborted'], true]);
@@ -41,7 +30,7 @@ it('refuses the commit only while a write runs, and rolls back then', async () =
 });
 
 it('lets a stopped write begin no transaction', async () => {
-  const finish = await startWrite();
+  const finish = await startWrite(runner);
   await runner.rollbackTransaction();
   runner.isTransactionActive = true;
   await expect(finish(() => runner.query('START TRANSACTION'))).rejects.toThrow('its caller has rolled back');
@@ -49,7 +38,7 @@ it('lets a stopped write begin no transaction', async () => {
 });
 
 it('refuses the commit of a transaction that has lost a statement, but not that of the next', async () => {
-  const finish = await startWrite();
+  const finish = await startWrite(runner);
   await write(runner);
   await expect(finish(planned)).rejects.toThrow('planned');
   await fencedWrite(runner, FENCE, write);
@@ -80,7 +69,7 @@ it('allows the commit after a savepoint was refused', async () => {
 });
 
 it("refuses a callback's commit of its caller's transaction", async () => {
-  const finish = await startWrite();
+  const finish = await startWrite(runner);
   await expect(finish(() => runner.commitTransaction())).rejects.toThrow('while a fenced write runs');
   expect(database.states).toEqual(['in progress']);
 });
@@ -113,12 +102,22 @@ describe('on a pg client', () => {
     await expect(client.query('COMMIT')).resolves.toEqual({ command: 'COMMIT' });
   });
 
-  it.each(['COMMIT', 'ROLLBACK'])('lets the callback send %s, and then leaves the client alone', async (text) => {
+  it.each(['COMMIT', 'ROLLBACK'])("rolls back at the callback's %s, and then leaves the client alone", async (text) => {
     const finish = await startWrite(client);
     await write(client);
-    await expect(finish(() => client.query(text))).rejects.toThrow(/3B001|rolled back before/);
+    await expect(finish(() => client.query(text))).rejects.toThrow(/cannot commit|rolled back before/);
     await client.query('BEGIN');
-    expect([database.log.includes(text), Object.hasOwn(client, 'query')]).toEqual([true, false]);
+    expect([database.states, Object.hasOwn(client, 'query')]).toEqual([['aborted'], false]);
+  });
+
+  it.each([true, false])('sends a rollback that has failed again if it is busy: %s', async (isBusy) => {
+    await client.query('COMMIT');
+    const query = vi.spyOn(client, 'query');
+    const finish = await startWrite(client);
+    database.script['ROLLBACK'] = planned;
+    Object.assign(client, { readyForQuery: !isBusy });
+    await expect(finish(planned)).rejects.toThrow('planned');
+    expect(query).toHaveBeenLastCalledWith(isBusy ? { text: 'ROLLBACK', query_timeout: 2 ** 31 - 1 } : 'ROLLBACK');
   });
 
   it.each([

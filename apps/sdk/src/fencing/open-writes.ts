@@ -36,12 +36,6 @@ type Watched = {
   transaction?: 'taken' | 'lost';
   readonly stop: () => void;
 };
-type Leeway = {
-  /** A library on `pg` cannot know of the open transaction, and commits in the callback. */
-  readonly callbackMayCommit?: boolean;
-  /** The earlier writes have left the connection, and the later ones have not begun. */
-  readonly hasWaited?: boolean;
-};
 
 const enclosingWrites = new AsyncLocalStorage<readonly Write[]>();
 const running = new WeakSet<Write>();
@@ -93,6 +87,14 @@ export function noteOwnTransaction(connection: object): void {
   if (isFromWrite(connection)) Object.assign(Object(watched.get(connection)), { transaction: 'taken' });
 }
 
+/** @throws if the open transaction has begun among those of the writes. Its owner cannot be the current write's caller */
+export function assertMayJoin(connection: object): void {
+  if (watched.get(connection)?.transaction === 'taken')
+    throw new Error(
+      'nothing was written: another user of the connection has begun a transaction, whose rollback would undo the fenced write. Pass a pool to fencedWrite()',
+    );
+}
+
 /** What the current statement must wait for, if anything. */
 export function turnToAwait(connection: object): Watched['lastTurn'] {
   const known = watched.get(connection);
@@ -140,8 +142,11 @@ function stopUnlessNeeded(connection: object): void {
   known.stop();
 }
 
-/** @throws if the statement must not be sent. A commit that is refused for another user than a write must be rolled back */
-export function checkStatement(connection: object, statement: unknown, leeway: Leeway): void {
+/**
+ * @param hasWaited whether the earlier writes have left the connection, and the later ones have not begun
+ * @throws if the statement must not be sent. A commit that is refused for another user than a write must be rolled back
+ */
+export function checkStatement(connection: object, statement: unknown, hasWaited = false): void {
   const known = watched.get(connection);
   if (known === undefined) return;
   const senders = sendersOn(connection);
@@ -152,14 +157,14 @@ export function checkStatement(connection: object, statement: unknown, leeway: L
     );
   const commands = commandsOf(statement);
   for (const { end } of senders) end?.check(commands);
-  for (const command of commands) checkCommand(known, senders, command, leeway);
+  for (const command of commands) checkCommand(known, senders, command, hasWaited);
   stopUnlessNeeded(connection);
 }
 
-function checkCommand(known: Watched, senders: readonly Write[], command: Command, leeway: Leeway): void {
+function checkCommand(known: Watched, senders: readonly Write[], command: Command, hasWaited: boolean): void {
   const ends = endsTransaction(command);
   // The write whose turn it is may end a transaction of its own.
-  const isOutOfTurn = senders.length === 0 && leeway.hasWaited !== true;
+  const isOutOfTurn = senders.length === 0 && !hasWaited;
   if (known.transaction === 'taken' && isOutOfTurn) {
     if (!ends) throw sharedError();
     delete known.transaction;
@@ -170,27 +175,27 @@ function checkCommand(known: Watched, senders: readonly Write[], command: Comman
   }
   for (const write of ends && isOutOfTurn ? known.all : known.covering) {
     const { state } = write;
-    if (state === 'abandoned' || (leeway.hasWaited === true && !outlivesCall(write))) continue;
+    if (state === 'abandoned' || (hasWaited && !outlivesCall(write))) continue;
     const isOwn = senders.includes(write);
-    if (command === 'commit' && !(isOwn && leeway.callbackMayCommit === true)) {
+    if (command === 'commit') {
       if (senders.length === 0) known.transaction = 'lost';
       throw new Error(`the transaction cannot commit ${OBJECTIONS[state]}`);
     }
     if (!ends) write.coversOthers ||= !isOwn;
-    else if (isOwn) leaveSavepoint(known, write, command);
+    else if (isOwn) loseSavepoint(known, write);
     else if (outlivesCall(write)) forget(write);
     else write.state = 'abandoned';
   }
 }
 
-/** The write's callback ends the transaction that the write has joined. */
-function leaveSavepoint(known: Watched, write: Write, command: Command): void {
+/** The write's callback rolls back the transaction that the write has joined. */
+function loseSavepoint(known: Watched, write: Write): void {
   known.covering.delete(write);
   write.coversOthers = false;
-  if (command === 'rollback') known.transaction ??= 'lost';
+  known.transaction ??= 'lost';
 }
 
 export const sharedError = (): Error =>
   new Error(
-    "the statement was not sent: a fenced write has a transaction on this connection, and its rollback would undo the statement. Pass a pool to fencedWrite(), await the write first, or use its callback's parameter",
+    "the statement was not sent: a fenced write has a transaction on this connection, and its rollback would undo the statement. Pass a pool to fencedWrite(), use its callback's parameter, or await each before the other starts",
   );

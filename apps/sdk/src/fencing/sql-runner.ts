@@ -9,6 +9,12 @@ export const ORIGINALS: WeakMap<object, SqlRunner> = new WeakMap();
 /** The client that `sql` stands for if it is lent, and otherwise `sql`. */
 export const originalOf = (sql: SqlRunner): SqlRunner => ORIGINALS.get(sql) ?? sql;
 
+/** Whether `pg` 8.21 or later has last seen the client outside a transaction. */
+export const isIdle = (client: SqlRunner): boolean => Object(client).getTransactionStatus?.() === 'I';
+
+/** Whether a statement of a `pg` client is under way. */
+export const isBusy = (client: SqlRunner): boolean => Object(client).readyForQuery === false;
+
 /** Libraries nest their rows two or three levels deep. The limit ends the walk in a result that contains itself. */
 const MAX_NESTING = 8;
 

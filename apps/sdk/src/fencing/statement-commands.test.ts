@@ -11,7 +11,7 @@ it.each([
     'other',
     ['SELECT 1 --; COMMIT', '(COMMIT)', '/*; COMMIT */ SELECT 1', 'COMMITS', 'PREPARE a AS TABLE b', undefined],
   ],
-  ['other', ['EXPLAIN BEGIN', 'EXPLAIN ROLLBACK', 'EXPLAIN ROLLBACK TO a']],
+  ['other', ['PREPARE transaction AS TABLE a', 'EXPLAIN BEGIN', 'EXPLAIN ROLLBACK', 'EXPLAIN ROLLBACK TO a']],
 ])('finds the command %s (%#)', (command, statements) => {
   expect(statements.map(commandsOf)).toEqual(statements.map(() => [command]));
 });
@@ -23,6 +23,8 @@ const QUOTED = [
   `/* a; END */`,
   `$$ a; END $$`,
   `$a$ $$; END $a$`,
+  `$função$ '; END $função$`,
+  `/* a /* b */ ; END */`,
   `$body$ ; END $body$`,
   String.raw`E'a\'; END'`,
   String.raw`e'a''\'; END \\'`,
@@ -30,15 +32,19 @@ const QUOTED = [
   String.raw`E'\'\n; END\''`,
   `BEGIN  ATOMIC SELECT CASE WHEN a THEN b END; SELECT 1;  END`,
   `BEGIN ATOMIC SELECT 1;END`,
+  `BEGIN ATOMIC SELECT 1; -- last\n /* done */ END`,
 ];
 
 it.each([...QUOTED, String.raw`'\'`, String.raw`date'\'`, '$1', 'a$b$', `'--'`])('finds the end of %s', (part) => {
   expect(commandsOf(`SELECT ${part}; COMMIT; SELECT ${part}`)).toEqual(['other', 'commit', 'other']);
 });
 
-it.each([`'`, `"`, `E'\\'`, '/*', '$$', 'BEGIN ATOMIC'])('finds no statement after a %s that stays open', (part) => {
-  expect(commandsOf(`SELECT ${part} a; COMMIT`)).toEqual(['other']);
-});
+it.each([`'`, `"`, `E'\\'`, '/*', '/* /*', '$$', 'BEGIN ATOMIC'])(
+  'finds no statement after a %s that stays open',
+  (part) => {
+    expect(commandsOf(`SELECT ${part} a; COMMIT`)).toEqual(['other']);
+  },
+);
 
 it('reads a literal with millions of escapes', () => {
   expect(commandsOf(`SELECT E'${"a\\'".repeat(5e6)}'; END`)).toEqual(['other', 'commit']);

@@ -5,12 +5,12 @@ export type Command = 'begin' | 'commit' | 'rollback' | 'rollback to' | 'other';
 const OPAQUE = new RegExp(
   [
     /--.*/,
-    /\/\*[^]*?(?:\*\/|$)/,
+    /\/\*(?:\/\*[^]*?(?:\*\/|$)|[^])*?(?:\*\/|$)/,
     // Lazy, because a loop over millions of escapes overflows the stack.
     /\bE'(?:[^]*?[^\\'])??(?:\\[\\']|'')*(?:'(?!')|$)/,
     /'[^']*'?|"[^"]*"?/,
-    /(?<![\w$])(\$(?:[a-z_]\w*)?\$)[^]*?(?:\1|$)/,
-    /\bBEGIN\s+ATOMIC\b[^]*?(?:;\s*END\b|$)/,
+    /(?<![\w$])(\$(?!\d)[\w\u0080-\uFFFF]*\$)[^]*?(?:\1|$)/,
+    /\bBEGIN\s+ATOMIC\b[^]*?(?:;(?:\s|--.*\r?\n|\/\*[^*]*\*\/)*END\b|$)/,
   ]
     .map(({ source }) => source)
     .join('|'),
@@ -19,7 +19,7 @@ const OPAQUE = new RegExp(
 
 const COMMANDS: readonly (readonly [Command, RegExp])[] = [
   ['begin', /^(?:BEGIN|START)\b/i],
-  ['commit', /^(?:COMMIT|END|PREPARE\s+TRANSACTION)\b/i],
+  ['commit', /^(?:COMMIT|END|PREPARE\s+TRANSACTION$)\b/i],
   ['rollback to', /^ROLLBACK\s+(?:\w+\s+)?TO\b/i],
   ['rollback', /^(?:ROLLBACK|ABORT)\b/i],
 ];

@@ -15,10 +15,11 @@ export class TransactionEnd {
 
 export const endedError = (): Error =>
   new Error(
-    'the statement was not sent: the fenced transaction has ended, with its callback or its lock, or its caller has rolled back. Await the call and every statement in its callback, and begin no transaction there',
+    'the statement was not sent: the fenced transaction has ended, with its callback or its lock, or its caller has rolled back. Await the call and every statement in its callback, and neither begin nor commit a transaction there',
   );
 
 /** TypeORM takes its transaction for active before it sends the statement that begins it. */
-export function noteRefusal(runner: object): void {
-  if (Object(runner).transactionDepth === 0) Object.assign(runner, { isTransactionActive: false });
+export function noteRefusal(runner: object, statement: unknown): void {
+  if (statement === 'START TRANSACTION' && Object(runner).transactionDepth === 0)
+    Object.assign(runner, { isTransactionActive: false });
 }

@@ -7,6 +7,7 @@ export const FENCE = { resource: 'orders/42', token: 7 };
 
 /** Short names for the SDK's long statements. Any other statement is its own name. */
 const NAMES = Object.entries({
+  BEGIN: /^START TRANSACTION$/,
   FENCE: /^INSERT INTO latchkey_fence/,
   'unmark?': /^SET LOCAL .* = ''$/,
   MARK: /^SET LOCAL/,

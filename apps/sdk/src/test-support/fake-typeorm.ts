@@ -56,7 +56,7 @@ export class FakeQueryRunner {
   }
 
   async startTransaction(): Promise<void> {
-    await this.query(this.transactionDepth === 0 ? 'BEGIN' : `SAVEPOINT typeorm_${this.transactionDepth}`);
+    await this.query(this.transactionDepth === 0 ? 'START TRANSACTION' : `SAVEPOINT typeorm_${this.transactionDepth}`);
     this.transactionDepth += 1;
     this.isTransactionActive = true;
     await this.afterStart();
