@@ -142,6 +142,11 @@ it('commits a write on a query runner that refuses a statement while it begins',
   expect(await database.notes()).toEqual(['a', 'b', 'c']);
 });
 
+it('reports a write as stored whose callback has committed through TypeORM', async () => {
+  await fencedWrite(await runner(), fence(1), (same) => second(same).then(() => same.commitTransaction()));
+  expect(await database.notes()).toEqual(['second']);
+});
+
 it('leaves a query runner usable after a late branch has tried to begin a transaction', async () => {
   const sql = await runner();
   const late = await fencedWrite(sql, fence(1), async ({ manager }) => manager);

@@ -1,15 +1,17 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { FakeClient, FakePostgres } from '../test-support/fake-postgres.js';
 import { startWrite } from '../test-support/paused-write.js';
 
 // The SDK captures its timers at import.
-vi.mock('node:timers', async (original) => {
-  const timers = await original<object>();
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  return { ...timers, setTimeout, clearTimeout };
-});
+vi.mock('node:timers', async (original) => ({
+  ...(await original<object>()),
+  setTimeout: (...args: Parameters<typeof setTimeout>) => setTimeout(...args),
+  clearTimeout: (timer: NodeJS.Timeout) => clearTimeout(timer),
+}));
 
 it('refuses a statement that has waited for 10 s, and never sends it', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
   const database = new FakePostgres();
   const client = new FakeClient(database);
   const finish = await startWrite(client);

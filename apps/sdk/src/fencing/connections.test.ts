@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   catchWarnings,
   FakeClient,
@@ -160,6 +160,18 @@ describe('with TypeORM', () => {
   it('a savepoint that the callback left open does not take the place of the commit', async () => {
     await fencedWrite(newRunner(), FENCE, (runner) => runner.startTransaction());
     expect(database.commands).toBe('BEGIN, FENCE, SAVEPOINT typeorm_1, RELEASE SAVEPOINT typeorm_1, COMMIT');
+  });
+
+  it('the callback may commit', async () => {
+    await fencedWrite(newRunner(), FENCE, (runner) => runner.commitTransaction());
+    expect(database.commands).toBe('BEGIN, FENCE, COMMIT, FENCE, COMMIT');
+  });
+
+  it('a mock that never reports a transaction gets its commit', async () => {
+    const runner = Object.defineProperty(newRunner(), 'isTransactionActive', { get: () => false, set: String });
+    const commit = vi.spyOn(runner, 'commitTransaction');
+    await fencedWrite(runner, FENCE, write);
+    expect(commit).toHaveBeenCalledOnce();
   });
 
   it('a savepoint that Postgres lacks leaves no transaction open', async () => {

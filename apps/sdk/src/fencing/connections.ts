@@ -242,6 +242,8 @@ function typeOrmConnection(runner: QueryRunner, client: SqlRunner, dataSource: D
         await runner.rollbackTransaction().catch(() => undefined);
         throw error;
       });
+      // A mock may never be active.
+      const wasActive = runner.isTransactionActive;
       const end = async (step: () => Promise<void>): Promise<void> => {
         await step();
         // The callback may have left a savepoint open.
@@ -249,7 +251,9 @@ function typeOrmConnection(runner: QueryRunner, client: SqlRunner, dataSource: D
       };
       return {
         isInherited: false,
-        commit: () => end(() => runner.commitTransaction()),
+        // `commitTransaction` throws if the callback has called it.
+        commit: () =>
+          wasActive && !runner.isTransactionActive ? runner.query('COMMIT') : end(() => runner.commitTransaction()),
         rollback: () =>
           end(() => runner.rollbackTransaction()).catch(async () => {
             // TypeORM can count a savepoint that Postgres lacks, and would return the connection to its pool in a failed transaction.

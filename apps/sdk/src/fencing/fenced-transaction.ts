@@ -171,5 +171,5 @@ async function beginAndCheck(connection: Taken, fence: Fence, { hold, others }: 
 }
 
 function refuseRollback(): never {
-  throw new Error('the transaction was rolled back before `write` returned, so any later write had no fence');
+  throw new Error('the transaction was rolled back before the callback of the fenced write returned');
 }
