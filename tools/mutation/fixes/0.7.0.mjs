@@ -34,7 +34,7 @@ export const FIXES_0_7 = [
     id: 'nested-fence-commits',
     breaks: 'an inner call commits the outer one',
     file: 'apps/sdk/src/fencing/connections.ts',
-    find: 'if (isNested || (await isOpen())) return savepoint(sql);',
+    find: 'if (isNested) return savepoint(sql);',
     replace: '',
     tests: ['test/e2e/fencing/fenced-write.isolated.test.ts', '--testNamePattern=inside its own transaction'],
     undoes: { release: '0.7.0', fix: 'end an outer transaction' },

@@ -5,7 +5,7 @@ import { startWrite } from '../test-support/paused-write.js';
 // The SDK captures its timers at import.
 vi.mock('node:timers', async (original) => ({
   ...(await original<object>()),
-  setTimeout: (...args: Parameters<typeof setTimeout>) => setTimeout(...args),
+  setTimeout: (callback: (step: unknown) => void, ms: number, step: unknown) => setTimeout(callback, ms, step),
   clearTimeout: (timer: NodeJS.Timeout) => clearTimeout(timer),
 }));
 

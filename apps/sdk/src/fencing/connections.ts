@@ -5,7 +5,6 @@ import { assertMayJoin, noteOwnTransaction, noteSavepoint, type Watch } from './
 import { isBusy, originalOf, type SqlRunner } from './sql-runner.js';
 import { isStartersTransaction } from './starters-transactions.js';
 import { terminateTransaction, transactionStatus } from './transaction-state.js';
-import { MAX_TIMER_MS } from '../node/node-clock.js';
 import { inBackground } from '../waiting/background.js';
 
 /** What `fencedWrite` passes to its callback: a client for a `pg` pool, an `EntityManager` for a TypeORM `DataSource` or `Repository`, and otherwise its first argument. */
@@ -152,10 +151,13 @@ function plainConnection(
 /** In JavaScript, `query` may return or throw without a promise. */
 const send = async (sql: SqlRunner, text: string): Promise<unknown> => sql.query(text);
 
+/** `pg` takes 0 for the client's own limit. */
+const NO_TIMEOUT_MS = 2 ** 31 - 1;
+
 /** At its `query_timeout`, `pg` drops a rollback that waits behind a statement. The client's later statements would stay in the transaction. */
 const rollBack = (sql: SqlRunner): Promise<unknown> =>
   send(sql, 'ROLLBACK').catch((error: unknown) => {
-    if (isBusy(sql)) sql.query(Object({ text: 'ROLLBACK', query_timeout: MAX_TIMER_MS })).catch(() => undefined);
+    if (isBusy(sql)) sql.query(Object({ text: 'ROLLBACK', query_timeout: NO_TIMEOUT_MS })).catch(() => undefined);
     throw error;
   });
 

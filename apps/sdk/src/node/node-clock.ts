@@ -1,7 +1,7 @@
 import * as timers from 'node:timers';
 import type { Clock } from '../ports/clock.js';
 
-export const MAX_TIMER_MS: number = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 // Captured at load: the cluster runs in real time, whatever fake timers the application's tests install.
 const { setTimeout, clearTimeout, setImmediate } = timers;
