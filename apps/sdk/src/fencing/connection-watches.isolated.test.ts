@@ -20,6 +20,7 @@ it('refuses a statement that has waited for 10 s, and never sends it', async () 
   // The end of a write starts the wait anew.
   client.connection.emit('readyForQuery', { status: 'I' });
   vi.advanceTimersByTime(1);
+  expect(vi.getTimerCount()).toBe(1);
   const second = client.query('B');
   vi.advanceTimersByTime(9_999);
   expect(await first).toContain('Pass a pool');

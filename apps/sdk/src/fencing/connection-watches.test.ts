@@ -39,10 +39,10 @@ describe("beside a write's own transaction on a pg client", () => {
     expect(database.commands).toBe('BEGIN, FENCE, WRITE, COMMIT, BEGIN');
   });
 
-  it('a text that ends with a commit waits', async () => {
+  it.each(['A; COMMIT', ';'])('the text %s waits', async (text) => {
     const finish = await startWrite(client);
-    await Promise.all([client.query('A; COMMIT'), finish(String)]);
-    expect(database.commands).toBe('BEGIN, FENCE, WRITE, COMMIT, A; COMMIT');
+    await Promise.all([client.query(text), finish(String)]);
+    expect(database.commands).toBe(`BEGIN, FENCE, WRITE, COMMIT, ${text}`);
   });
 
   it('a rollback stops the write, and later statements do not wait for it', async () => {

@@ -72,6 +72,7 @@ it("refuses a callback's commit of its caller's transaction", async () => {
   const finish = await startWrite(runner);
   await expect(finish(() => runner.commitTransaction())).rejects.toThrow('while a fenced write runs');
   expect(database.states).toEqual(['in progress']);
+  await expect(runner.commitTransaction()).resolves.toBeUndefined();
 });
 
 describe('on a pg client', () => {
@@ -105,7 +106,9 @@ describe('on a pg client', () => {
   it.each(['COMMIT', 'ROLLBACK'])("rolls back at the callback's %s, and then leaves the client alone", async (text) => {
     const finish = await startWrite(client);
     await write(client);
-    await expect(finish(() => client.query(text))).rejects.toThrow(/cannot commit|rolled back before/);
+    const outside = AsyncLocalStorage.snapshot();
+    const end = () => client.query(text).finally(() => outside(() => write(client)));
+    await expect(finish(end)).rejects.toThrow(/cannot commit|rolled back before/);
     await client.query('BEGIN');
     expect([database.states, Object.hasOwn(client, 'query')]).toEqual([['aborted'], false]);
   });
@@ -230,7 +233,7 @@ describe('on a pg client', () => {
         (resolve) =>
           void sql.query(
             'READ',
-            Object(() => resolve(write(sql))),
+            Object(() => resolve(write(client))),
           ),
       ).then(planned),
     );

@@ -50,6 +50,10 @@ it('reads a literal with millions of escapes', () => {
   expect(commandsOf(`SELECT E'${"a\\'".repeat(5e6)}'; END`)).toEqual(['other', 'commit']);
 });
 
+it('takes a comment that opens another and stays open to the end', () => {
+  expect(commandsOf(`SELECT ${'/* '.repeat(1e6)}; END`)).toEqual(['other']);
+});
+
 it('finds nothing in an empty text', () => {
   expect(commandsOf(' ; ')).toEqual([]);
 });

@@ -3,10 +3,6 @@ sources:
 tests:
   - apps/sdk/src/fencing/
 accepted:
-  apps/sdk/src/fencing/client-guard.ts:
-    - equivalent: The first element is skipped.
-      mutants:
-        - '[] → ["Stryker was here"]'
   apps/sdk/src/fencing/connections.ts:
     - equivalent: Both values are falsy, and the status is only compared with two texts.
       mutants:
@@ -34,10 +30,15 @@ accepted:
     - equivalent: A text is no running write, and has no connection.
       mutants:
         - '[] → ["Stryker was here"]'
-    - equivalent: Only narrows the type. The listener ends with the client's entry.
+    - equivalent: Only narrows the type. The guard and the listener end with the client's entry, which each of its writes keeps.
       mutants:
-        - watched.get(client)?.covering → watched.get(client).covering
+        - watched.get(connection)?.transaction → watched.get(connection).transaction
+        - known?.transaction → known.transaction
+        - watched.get(connection)?.covering → watched.get(connection).covering
         - '[] → ["Stryker was here"] (2)'
+    - equivalent: A statement waits only for writes with their own transaction, and their savepoints end before that.
+      mutants:
+        - hasWaited && !outlivesCall(write) → false
   apps/sdk/src/fencing/pool-wait.ts:
     - equivalent: Only narrows the type. Each callback runs only after its signal has aborted.
       mutants:
